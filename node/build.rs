@@ -1,6 +1,6 @@
-//! Links debug builds at a fixed address. An unoptimised, position-independent `sojourn` has about 700,000 relocations, and
-//! applying them takes half of a short command's time. The tests run thousands of commands. Release builds keep address
-//! randomisation.
+//! Links debug builds at a fixed address. An unoptimised, position-independent `sojourn` has about
+//! 700,000 relocations, and applying them takes half of a short command's time. The tests run
+//! thousands of commands. Release builds keep address randomisation.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -58,7 +58,8 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
             };
             let [request, response] = [method.input_type(), method.output_type()]
                 .map(|message| message.replace(".sojourn.v1.", "crate::v1::"));
-            // The two have one wire format. Decoding each signal separately keeps a malformed one from ending the stream.
+            // The two have one wire format. Decoding each signal separately keeps a malformed one
+            // from ending the stream.
             let request = request.replace("::SendStreamRequest", "::StreamRequest");
             writeln!(
                 code,
@@ -134,7 +135,8 @@ fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     Ok(code)
 }
 
-/// Returns the Rust path to a string field of a message, or of a request or execution reference inside it.
+/// Returns the Rust path to a string field of a message, or of a request or execution reference
+/// inside it.
 fn field_path(
     messages: &BTreeMap<String, &DescriptorProto>,
     message: &str,

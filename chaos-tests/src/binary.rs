@@ -1,4 +1,5 @@
-//! Builds `sojourn` once per test process, so that tests run the working tree's code. `SOJOURN_BIN` overrides this.
+//! Builds `sojourn` once per test process, so that tests run the working tree's code. `SOJOURN_BIN`
+//! overrides this.
 
 use anyhow::{Context, Result, anyhow, bail};
 use std::path::{Path, PathBuf};
@@ -10,14 +11,16 @@ pub fn workspace() -> &'static Path {
     here.parent().unwrap_or(here)
 }
 
-/// Returns the path of the `sojourn` binary. If the build fails, the compiler's output is on stderr.
+/// Returns the path of the `sojourn` binary. If the build fails, the compiler's output is on
+/// stderr.
 pub fn sojourn() -> Result<&'static Path> {
     static BUILT: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let built = BUILT.get_or_init(|| find().map_err(|e| format!("{e:#}")));
     built.as_deref().map_err(|why| anyhow!("{why}"))
 }
 
-// The tests of all packages share one binary. If it is rebuilt during a run, servers that start later use the new build.
+// The tests of all packages share one binary. If it is rebuilt during a run, servers that start
+// later use the new build.
 fn find() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("SOJOURN_BIN") {
         let named = PathBuf::from(named);
@@ -34,15 +37,15 @@ fn find() -> Result<PathBuf> {
         .args(["--message-format", "json-render-diagnostics"])
         .stderr(Stdio::inherit());
     if cfg!(debug_assertions) {
-        // Match the features of `cargo test --workspace`, or Cargo would recompile most crates. `--examples` brings in the
-        // features of dev-dependencies.
+        // Match the features of `cargo test --workspace`, or Cargo would recompile most crates.
+        // `--examples` brings in the features of dev-dependencies.
         command.args(["--workspace", "--examples"]);
     } else {
         // Benchmarks use the binary as it is shipped.
         command.args(["-p", "sojourn-node", "--release"]);
     }
-    // Build scripts such as ring's watch these variables. Inheriting them would cause a rebuild whenever this build alternates
-    // with one from a shell.
+    // Build scripts such as ring's watch these variables. Inheriting them would cause a rebuild
+    // whenever this build alternates with one from a shell.
     for (name, _) in std::env::vars_os() {
         let name = name.to_string_lossy();
         if name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") {

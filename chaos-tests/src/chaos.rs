@@ -1,6 +1,6 @@
-//! A chaos run on real processes. The [`nemesis`] injects faults from a seeded [`plan`], while [`clients`] record their calls.
-//! Once the faults are repaired, the cluster must recover, and the history must satisfy [`crate::invariants::history`]. The
-//! result is a [`report`].
+//! A chaos run on real processes. The [`nemesis`] injects faults from a seeded [`plan`], while
+//! [`clients`] record their calls. Once the faults are repaired, the cluster must recover, and the
+//! history must satisfy [`crate::invariants::history`]. The result is a [`report`].
 
 pub mod clients;
 mod finals;
@@ -46,8 +46,9 @@ pub struct Plan {
     pub load: Load,
     /// The kinds of fault to inject.
     pub kinds: Vec<Kind>,
-    /// Whether it is a violation for a replica to ignore a deposed owner's decision after the faults have ended. Debug builds
-    /// turn this off, because on a busy machine their shards can change owners without any fault.
+    /// Whether it is a violation for a replica to ignore a deposed owner's decision after the
+    /// faults have ended. Debug builds turn this off, because on a busy machine their shards can
+    /// change owners without any fault.
     pub strict: bool,
     /// Whether to log each step to stderr.
     pub verbose: bool,
@@ -85,7 +86,8 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     let mut setup = Setup { shards: plan.shards, faults: true, ..Setup::default() };
     // Even a short run should include checkpoints and log purges.
     setup = setup.env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "5");
-    // These modules log why a membership change proceeds or waits. This overrides the default filter.
+    // These modules log why a membership change proceeds or waits. This overrides the default
+    // filter.
     let log =
         "warn,openraft=error,sojourn_node_runtime::membership=debug,sojourn_engine::catalog=debug";
     setup = setup.env("SOJOURN_LOG", log);
@@ -248,7 +250,8 @@ async fn check_recovery(
     Ok(outcome)
 }
 
-/// Waits until every shard has its preferred owner. That can be slow after many moves, so a timeout is not a violation.
+/// Waits until every shard has its preferred owner. That can be slow after many moves, so a timeout
+/// is not a violation.
 async fn at_home(nemesis: &Nemesis) {
     let wait = until("all shards are at home", PATIENT * 2, async || {
         let Ok(status) = nemesis.cluster.view().await else {

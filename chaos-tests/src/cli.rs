@@ -40,7 +40,8 @@ impl Cli {
         output(self.command(args)?).await
     }
 
-    /// Runs a command, and fails unless it exits with `code`. Returns its stdout followed by its stderr.
+    /// Runs a command, and fails unless it exits with `code`. Returns its stdout followed by its
+    /// stderr.
     pub async fn ends(&self, code: i32, args: &[&str]) -> Result<String> {
         let output = self.run(args).await?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();

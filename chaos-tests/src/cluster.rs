@@ -1,7 +1,8 @@
-//! A cluster of real processes. Tests can add, kill, stop, pause, wipe and partition nodes, and use the public API to check that
-//! the cluster is healthy and its replicas agree.
+//! A cluster of real processes. Tests can add, kill, stop, pause, wipe and partition nodes, and use
+//! the public API to check that the cluster is healthy and its replicas agree.
 //!
-//! A node's *place* is its index in the order of creation. Its ID is assigned by the cluster, and changes if it loses its disk.
+//! A node's *place* is its index in the order of creation. Its ID is assigned by the cluster, and
+//! changes if it loses its disk.
 
 mod chaos;
 
@@ -111,7 +112,8 @@ impl Cluster {
         }
     }
 
-    /// Adds a node, and returns its index once it is ready. Use [`Cluster::whole`] to wait for its replicas too.
+    /// Adds a node, and returns its index once it is ready. Use [`Cluster::whole`] to wait for its
+    /// replicas too.
     pub async fn add(&mut self) -> Result<usize> {
         let place = self.launch().await?;
         self.started(place).await?;
@@ -193,7 +195,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Launches a node that must refuse to start, and returns its stderr. Fails unless it exits with an error.
+    /// Launches a node that must refuse to start, and returns its stderr. Fails unless it exits
+    /// with an error.
     pub async fn comes_back_not(&mut self, place: usize) -> Result<String> {
         let node = &mut self.nodes[place];
         node.launch()?;
@@ -279,9 +282,9 @@ impl Cluster {
         Err(last)
     }
 
-    /// Waits until every running node reports a healthy cluster, and returns the last status. Exactly `active` nodes must be
-    /// active, reachable and hold replicas, every shard must have an owner and its planned voters, and no change may be in
-    /// progress.
+    /// Waits until every running node reports a healthy cluster, and returns the last status.
+    /// Exactly `active` nodes must be active, reachable and hold replicas, every shard must have an
+    /// owner and its planned voters, and no change may be in progress.
     pub async fn whole(&self, active: usize) -> Result<wire::ClusterStatus> {
         let mut lacks = String::new();
         let asked = until("the cluster is whole", WHOLE, async || {
@@ -305,8 +308,8 @@ impl Cluster {
         asked.await.with_context(|| format!("{lacks}{}", self.stderr()))
     }
 
-    /// Compares the state hashes of each shard's replicas at the same log position. Retries until all replicas respond, but fails
-    /// immediately if two differ.
+    /// Compares the state hashes of each shard's replicas at the same log position. Retries until
+    /// all replicas respond, but fails immediately if two differ.
     pub async fn verify(&self) -> Result<wire::VerifyResponse> {
         let deadline = Instant::now() + WHOLE;
         loop {
@@ -390,7 +393,8 @@ impl Cluster {
         begun.await.with_context(|| format!("{last}{}", self.stderr()))
     }
 
-    /// Waits until a change has finished, and fails if it is cancelled. A change without an ID had nothing to do.
+    /// Waits until a change has finished, and fails if it is cancelled. A change without an ID had
+    /// nothing to do.
     pub async fn done(&self, change: &wire::Change) -> Result<()> {
         if change.id.is_empty() {
             return Ok(());

@@ -1,5 +1,5 @@
-//! Event logs of loan applications. The real log of a Dutch bank is kept outside the repository, whereas [`synthetic`] logs are
-//! always available.
+//! Event logs of loan applications. The real log of a Dutch bank is kept outside the repository,
+//! whereas [`synthetic`] logs are always available.
 
 pub mod synthetic;
 
@@ -33,8 +33,8 @@ pub struct Log {
     pub rows: Vec<Row>,
 }
 
-/// Looks for the bank's file under `SOJOURN_SHARED`, or next to the repository. A missing file is an error only if that variable
-/// is set.
+/// Looks for the bank's file under `SOJOURN_SHARED`, or next to the repository. A missing file is
+/// an error only if that variable is set.
 pub fn find_loan_file() -> Result<Option<PathBuf>> {
     let named = std::env::var_os("SOJOURN_SHARED").map(PathBuf::from);
     let shared = named.clone().unwrap_or_else(|| binary::workspace().join("../shared"));
@@ -71,7 +71,8 @@ impl Log {
         Ok(Log { header, rows })
     }
 
-    /// Samples about one in `parts` of the bank's loan applications, with all their events. The sample is always the same.
+    /// Samples about one in `parts` of the bank's loan applications, with all their events. The
+    /// sample is always the same.
     pub fn part_of_loan(parts: u64) -> Result<Log> {
         let file = find_loan_file()?.context(
             "the loan file is absent: put the shared folder beside the work tree, or name it with SOJOURN_SHARED",

@@ -1,5 +1,6 @@
-//! Injects full disks, failing fsyncs and clock jumps into one process, without special privileges. An `LD_PRELOAD` library
-//! (`faults.c`) intercepts libc calls, and reads its settings from a memory-mapped file.
+//! Injects full disks, failing fsyncs and clock jumps into one process, without special privileges.
+//! An `LD_PRELOAD` library (`faults.c`) intercepts libc calls, and reads its settings from a
+//! memory-mapped file.
 //!
 //! It cannot intercept direct system calls, such as the server's query for free disk space.
 
@@ -48,7 +49,8 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Starts with no faults. The library and its control file go into `folder`, which no other process may use.
+    /// Starts with no faults. The library and its control file go into `folder`, which no other
+    /// process may use.
     ///
     /// # Errors
     /// If the library cannot be built, or a file cannot be written.
@@ -75,7 +77,8 @@ impl Faults {
         Ok(self.file.write_all_at(&value.to_ne_bytes(), place * 8)?)
     }
 
-    /// Advances the clocks as if the machine had slept, to `ahead` microseconds past real time. A node accepts this immediately.
+    /// Advances the clocks as if the machine had slept, to `ahead` microseconds past real time. A
+    /// node accepts this immediately.
     pub fn clock(&self, ahead: i64) -> Result<()> {
         self.set(4, ahead.max(0))?;
         self.wrong_clock(ahead)
@@ -111,7 +114,8 @@ impl Faults {
         self.skip_to((self.now()? / day + 1) * day + day / 2)
     }
 
-    /// Offsets only the wall clock, by `ahead` microseconds, which may be negative. A node sees this as a jump.
+    /// Offsets only the wall clock, by `ahead` microseconds, which may be negative. A node sees
+    /// this as a jump.
     pub fn wrong_clock(&self, ahead: i64) -> Result<()> {
         self.set(0, ahead)
     }
@@ -121,7 +125,8 @@ impl Faults {
         self.set(1, bytes.map_or(-1, i64::from))
     }
 
-    /// Delays every fsync, including the running ones. `Duration::MAX` stalls the disk, and zero releases it.
+    /// Delays every fsync, including the running ones. `Duration::MAX` stalls the disk, and zero
+    /// releases it.
     pub fn sync_takes(&self, delay: Duration) -> Result<()> {
         self.set(3, micros(delay) / 1_000)
     }

@@ -1,4 +1,5 @@
-//! The clients' calls and the final state of a chaos run, which are the input of [`crate::invariants::history`].
+//! The clients' calls and the final state of a chaos run, which are the input of
+//! [`crate::invariants::history`].
 //!
 //! Unless noted, times are microseconds since the start of the run, on a monotonic clock.
 

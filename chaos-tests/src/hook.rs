@@ -1,4 +1,5 @@
-//! A webhook receiver that records requests, verifies their signatures independently and responds as configured.
+//! A webhook receiver that records requests, verifies their signatures independently and responds
+//! as configured.
 
 use anyhow::Result;
 use axum::Router;
@@ -140,7 +141,8 @@ async fn take(
     (status, sent)
 }
 
-/// HMAC-SHA256 (RFC 2104), implemented here so that it cannot share a bug with the server's library.
+/// HMAC-SHA256 (RFC 2104), implemented here so that it cannot share a bug with the server's
+/// library.
 pub fn hmac_sha256(key: &[u8], message: &[u8]) -> [u8; 32] {
     let mut block = [0u8; 64];
     if key.len() > block.len() {

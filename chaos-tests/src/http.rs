@@ -26,7 +26,8 @@ pub struct Answer {
     pub body: String,
 }
 
-/// Sends a POST request to a local server, omitting headers with empty values. Times out after a minute.
+/// Sends a POST request to a local server, omitting headers with empty values. Times out after a
+/// minute.
 pub async fn post(url: &str, headers: &[(&str, &str)], body: &str) -> Result<Answer> {
     let (host, path) = url
         .strip_prefix("http://")

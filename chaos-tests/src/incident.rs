@@ -1,4 +1,5 @@
-//! Disrupts a three-node cluster during an import of loan applications, and checks that the results are still exact.
+//! Disrupts a three-node cluster during an import of loan applications, and checks that the results
+//! are still exact.
 
 use crate::cluster::Cluster;
 use crate::loan::{
@@ -25,7 +26,8 @@ pub enum Incident {
     Upgrade,
 }
 
-/// The sampling intervals of the final checks: 1 checks everything, and 20 checks every twentieth item.
+/// The sampling intervals of the final checks: 1 checks everything, and 20 checks every twentieth
+/// item.
 #[derive(Clone, Copy, Debug)]
 pub struct Closeness {
     pub timelines: usize,
@@ -82,8 +84,9 @@ impl Incident {
     }
 }
 
-/// Imports into a new cluster, and causes the incident at a random row, whose number it returns. Then checks that the replicas
-/// agree, and that every node's report, the timelines and the receipts match the oracle.
+/// Imports into a new cluster, and causes the incident at a random row, whose number it returns.
+/// Then checks that the replicas agree, and that every node's report, the timelines and the
+/// receipts match the oracle.
 pub async fn import_under(
     incident: Incident,
     cluster: &mut Cluster,
@@ -110,7 +113,8 @@ pub async fn import_under(
     };
     let imported = importing.output().await?;
     let summary = crate::cli::json(&imported)?;
-    // A signal whose receipt was lost is resent and becomes a duplicate, so compare the original outcomes.
+    // A signal whose receipt was lost is resent and becomes a duplicate, so compare the original
+    // outcomes.
     check_fates(&summary, "first_fates", &part.expected)
         .with_context(|| String::from_utf8_lossy(&imported.stderr).into_owned())?;
     cluster.whole(active).await?;
@@ -120,7 +124,8 @@ pub async fn import_under(
         check_report(&report, &part.expected)
             .with_context(|| format!("the report of node {}", cluster.id(place)))?;
     }
-    // Path reports may miss signals that arrived before an upgrade was finished, so that scenario skips them.
+    // Path reports may miss signals that arrived before an upgrade was finished, so that scenario
+    // skips them.
     if incident != Incident::Upgrade {
         loan::check_paths(&cluster.commands(), &part.file).await?;
         loan::check_stage_paths(&cluster.commands(), &part.expected).await?;
@@ -131,7 +136,8 @@ pub async fn import_under(
     Ok(row)
 }
 
-/// Repeats the import, and checks that the rows get their original receipts as duplicates and change nothing.
+/// Repeats the import, and checks that the rows get their original receipts as duplicates and
+/// change nothing.
 pub async fn import_again(cluster: &Cluster, part: &Part) -> Result<()> {
     let cli = cluster.commands();
     let again = loan::import_whole(&cli, &part.file).await?;

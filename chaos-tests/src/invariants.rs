@@ -28,7 +28,8 @@ pub fn latest(customer: &Identifier, journey: &str) -> ExecutionRef {
     ExecutionRef::Latest { customer: customer.clone(), journey: journey.to_owned(), instance: None }
 }
 
-/// Reads an execution's whole timeline, oldest first. An empty `journey` selects all of the customer's entries.
+/// Reads an execution's whole timeline, oldest first. An empty `journey` selects all of the
+/// customer's entries.
 pub async fn timeline(
     client: &Client,
     customer: &Identifier,

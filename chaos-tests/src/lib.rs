@@ -1,11 +1,13 @@
 //! The harness for end-to-end tests, chaos runs and simulations.
 //!
-//! It runs real servers ([`process`]) and clusters ([`cluster`]) with network [`links`] that can be cut. It also provides a
-//! [`load`] generator, receivers for webhooks ([`hook`]) and [`mail`], an independent model of the loan journey ([`oracle`]),
-//! checkers of [`invariants`], and an auditor of shard [`owners`].
+//! It runs real servers ([`process`]) and clusters ([`cluster`]) with network [`links`] that can be
+//! cut. It also provides a [`load`] generator, receivers for webhooks ([`hook`]) and [`mail`], an
+//! independent model of the loan journey ([`oracle`]), checkers of [`invariants`], and an auditor
+//! of shard [`owners`].
 //!
-//! These treat a node as an operator does: as a binary with ports and a data directory. Only the [`simulation`] runs the cluster
-//! and engine crates in process, with simulated disks and a simulated network.
+//! These treat a node as an operator does: as a binary with ports and a data directory. Only the
+//! [`simulation`] runs the cluster and engine crates in process, with simulated disks and a
+//! simulated network.
 
 pub mod binary;
 pub mod chance;

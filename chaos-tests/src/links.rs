@@ -1,8 +1,8 @@
-//! Network links that tests can cut, using a proxy at each node's advertised address. A cut link stalls without refusing
-//! connections, and buffered data is delivered once it is healed.
+//! Network links that tests can cut, using a proxy at each node's advertised address. A cut link
+//! stalls without refusing connections, and buffered data is delivered once it is healed.
 //!
-//! The proxy identifies the calling process through `/proc`, so each direction between two nodes can be cut separately. Traffic
-//! from other processes, such as the test's clients, always passes.
+//! The proxy identifies the calling process through `/proc`, so each direction between two nodes
+//! can be cut separately. Traffic from other processes, such as the test's clients, always passes.
 
 use crate::process::Addresses;
 use anyhow::{Context, Result, bail};
@@ -16,7 +16,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The proxies' host, which the nodes advertise. All of 127/8 is loopback on Linux, so a proxy can use the same port as its node.
+/// The proxies' host, which the nodes advertise. All of 127/8 is loopback on Linux, so a proxy can
+/// use the same port as its node.
 pub const HOST: [u8; 4] = [127, 0, 0, 2];
 /// How often to try to find a port that is free on both hosts.
 const TRIES: u32 = 50;
@@ -94,7 +95,8 @@ impl Links {
         self.cut.send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Bytes)));
     }
 
-    /// Silences the connections that are opened in these directions, as a firewall does. The opposite ones keep working.
+    /// Silences the connections that are opened in these directions, as a firewall does. The
+    /// opposite ones keep working.
     pub fn block(&self, directions: impl IntoIterator<Item = Direction>) {
         self.cut.send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Calls)));
     }
@@ -143,8 +145,9 @@ async fn join(
     processes: Processes,
     mut cut: watch::Receiver<HashSet<Cut>>,
 ) -> Result<()> {
-    // Identifying the caller through `/proc` takes tens of milliseconds, which could delay heartbeats until healthy links time
-    // out. So connect first, to fail fast if the node is dead, and read `/proc` on a blocking thread.
+    // Identifying the caller through `/proc` takes tens of milliseconds, which could delay
+    // heartbeats until healthy links time out. So connect first, to fail fast if the node is dead,
+    // and read `/proc` on a blocking thread.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
     let (from, stream) =
@@ -202,8 +205,8 @@ fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     else {
         return None;
     };
-    // Retry, because reading `/proc/net/tcp` can skip rows while other sockets close. An unidentified connection could not be
-    // cut.
+    // Retry, because reading `/proc/net/tcp` can skip rows while other sockets close. An
+    // unidentified connection could not be cut.
     let inode = (0..3).find_map(|_| {
         let table = std::fs::read_to_string("/proc/net/tcp").ok()?;
         inode(&table, theirs, ours)

@@ -1,4 +1,5 @@
-//! Generates load through the SDK, and records each signal's outcome, timing and shard. It is unaware of any faults.
+//! Generates load through the SDK, and records each signal's outcome, timing and shard. It is
+//! unaware of any faults.
 
 use anyhow::{Context, Result, ensure};
 use sojourn_client::{Client, Identifier, Outcome, Receipt, Signal};
@@ -35,7 +36,8 @@ pub struct Plan {
     pub customers: usize,
     /// The prefix of the customers' names. Concurrent loads need different ones.
     pub name: String,
-    /// The number of each customer's first signal. A later load on the same customers must start higher to avoid duplicates.
+    /// The number of each customer's first signal. A later load on the same customers must start
+    /// higher to avoid duplicates.
     pub rounds_before: u64,
     /// Whether receipts are kept, to be checked afterwards.
     pub keep: bool,
@@ -120,8 +122,8 @@ impl Books {
         self.between(from, until).count() as f64 / seconds.max(f64::MIN_POSITIVE)
     }
 
-    /// Finds the longest time for which a shard acknowledged nothing, among the gaps that overlap a period. Returns the gap and
-    /// the shard. A gap that is still open is measured up to `until`.
+    /// Finds the longest time for which a shard acknowledged nothing, among the gaps that overlap a
+    /// period. Returns the gap and the shard. A gap that is still open is measured up to `until`.
     pub fn longest_gap(&self, from: Instant, until: Instant) -> Option<(Duration, u32)> {
         let mut last: BTreeMap<u32, Instant> = BTreeMap::new();
         let mut longest: Option<(Duration, u32)> = None;
@@ -144,7 +146,8 @@ impl Books {
         longest
     }
 
-    /// The highest latency among the signals acknowledged in a period, measured from their scheduled time.
+    /// The highest latency among the signals acknowledged in a period, measured from their
+    /// scheduled time.
     pub fn slowest(&self, from: Instant, until: Instant) -> Option<Duration> {
         self.between(from, until).map(|a| a.at.duration_since(a.due)).max()
     }

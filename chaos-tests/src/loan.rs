@@ -1,4 +1,5 @@
-//! Imports loan applications into a server or a cluster, and compares the results with the [oracle](crate::oracle).
+//! Imports loan applications into a server or a cluster, and compares the results with the
+//! [oracle](crate::oracle).
 
 use crate::cli::{Cli, json, output};
 use crate::data::{Log, Row, synthetic};
@@ -47,7 +48,8 @@ impl Part {
         Part::of(Log::part_of_loan(parts)?)
     }
 
-    /// A fixed set of synthetic applications, of about six rows each. `SOJOURN_LOAD` multiplies their number.
+    /// A fixed set of synthetic applications, of about six rows each. `SOJOURN_LOAD` multiplies
+    /// their number.
     pub fn synthetic(applications: u32) -> Result<Part> {
         Part::of(synthetic::log(SEED, scaled(applications as usize) as u32))
     }
@@ -87,8 +89,8 @@ pub async fn import_whole(cli: &Cli, file: &Path) -> Result<serde_json::Value> {
     json(&output(command).await?)
 }
 
-/// Checks an import summary against the oracle. `of` is `fates`, or `first_fates`, in which a duplicate counts as its original
-/// outcome.
+/// Checks an import summary against the oracle. `of` is `fates`, or `first_fates`, in which a
+/// duplicate counts as its original outcome.
 pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -> Result<()> {
     ensure!(summary["failed"] == 0, "rows failed: {}", summary["failures"]);
     let table = match of {
@@ -111,7 +113,8 @@ pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -
     Ok(())
 }
 
-/// Checks the summary of a repeated import: every row that matched a customer is a duplicate with its original outcome.
+/// Checks the summary of a repeated import: every row that matched a customer is a duplicate with
+/// its original outcome.
 pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<()> {
     let kept = expected.rows.len() as u64 - expected.fate("no_match");
     ensure!(
@@ -122,7 +125,8 @@ pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<(
     check_fates(summary, "first_fates", expected)
 }
 
-/// Checks a report against the oracle. Counts must be exact, means within 1 ms and medians within 1%.
+/// Checks a report against the oracle. Counts must be exact, means within 1 ms and medians within
+/// 1%.
 pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<()> {
     ensure!(report["journey"] == "loan", "the report is of {}", report["journey"]);
     ensure!(report["started"] == expected.fate("started"), "started: {}", report["started"]);
@@ -189,8 +193,9 @@ pub async fn report(cli: &Cli) -> Result<serde_json::Value> {
     json(&cli.run(["--json", "journey", "report", "loan"]).await?)
 }
 
-/// Checks that the server's path reports equal those computed offline from the file. Applications that predate the log are left
-/// out, because no journey or path definition makes the server store them.
+/// Checks that the server's path reports equal those computed offline from the file. Applications
+/// that predate the log are left out, because no journey or path definition makes the server store
+/// them.
 pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let application = |row: &str| row.split(',').nth(2).unwrap_or_default().to_owned();
@@ -202,7 +207,8 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
             writeln!(known, "{row}")?;
         }
     }
-    // Compare both without and with the path definition, whose stages filter on signal data and combine several signals.
+    // Compare both without and with the path definition, whose stages filter on signal data and
+    // combine several signals.
     for flags in [&[][..], &["--definition", PATHS]] {
         let asked = [&["path", "report"][..], flags].concat();
         let mut offline = cli.command(&asked)?;
@@ -276,7 +282,8 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     Ok(())
 }
 
-/// Checks the number of executions in each stage against the oracle, and a sample of timelines. `every` is the sampling interval.
+/// Checks the number of executions in each stage against the oracle, and a sample of timelines.
+/// `every` is the sampling interval.
 pub async fn check_places(client: &Client, expected: &Expected, every: usize) -> Result<()> {
     let found = figures(client, "loan").await?;
     ensure!(
@@ -310,13 +317,15 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
     Ok(())
 }
 
-/// Checks that a sample of rows still have receipts with the expected outcomes. `every` is the sampling interval.
+/// Checks that a sample of rows still have receipts with the expected outcomes. `every` is the
+/// sampling interval.
 pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Result<()> {
     let rows = part.rows.iter().zip(&part.expected.rows).step_by(every);
     futures::stream::iter(rows)
         .map(|(row, fate)| async move {
             if *fate == "no_match" {
-                // A signal that matches no customer is not stored, so its receipt cannot be fetched.
+                // A signal that matches no customer is not stored, so its receipt cannot be
+                // fetched.
                 return Ok(());
             }
             let who = Identifier::new("application_id", &row.application);

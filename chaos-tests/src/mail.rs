@@ -1,4 +1,5 @@
-//! A mail relay for tests. It speaks as much SMTP (RFC 5321) as Sojourn uses, keeps the messages, and refuses or stalls on request.
+//! A mail relay for tests. It speaks as much SMTP (RFC 5321) as Sojourn uses, keeps the messages,
+//! and refuses or stalls on request.
 
 use anyhow::Result;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,7 +16,8 @@ pub struct Mail {
     pub to: String,
     /// The headers and body.
     pub raw: String,
-    /// The time just before the relay replied to `RCPT TO`. Until then, the sender could still cancel the message.
+    /// The time just before the relay replied to `RCPT TO`. Until then, the sender could still
+    /// cancel the message.
     pub offered: Option<Instant>,
 }
 
@@ -55,7 +57,8 @@ impl Mail {
 #[derive(Default)]
 struct Inner {
     got: Vec<Mail>,
-    /// The configured rejections: the SMTP step, the prefix of the recipients' addresses, and the reply.
+    /// The configured rejections: the SMTP step, the prefix of the recipients' addresses, and the
+    /// reply.
     refused: Vec<(Step, String, String)>,
     asked: Vec<String>,
     greetings: Vec<String>,
@@ -118,7 +121,8 @@ impl MailRelay {
         self.refuse_at(Step::Recipient, prefix, reply);
     }
 
-    /// Like [`MailRelay::refuse`], but at any step. Only the empty prefix matches at [`Step::Sender`].
+    /// Like [`MailRelay::refuse`], but at any step. Only the empty prefix matches at
+    /// [`Step::Sender`].
     pub fn refuse_at(&self, step: Step, prefix: &str, reply: &str) {
         self.inner().refused.push((step, prefix.to_owned(), reply.to_owned()));
     }

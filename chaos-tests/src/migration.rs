@@ -1,5 +1,5 @@
-//! Migrates executions on three nodes while they receive signals and a node is killed, then checks every timeline. A test and
-//! `trial migrate` share this scenario.
+//! Migrates executions on three nodes while they receive signals and a node is killed, then checks
+//! every timeline. A test and `trial migrate` share this scenario.
 
 use crate::cluster::Cluster;
 use crate::invariants::{events, timeline};
@@ -23,7 +23,8 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-/// Version 2 renames the stage, inserts a new timer before the existing one, lengthens the existing timer, and counts signals.
+/// Version 2 renames the stage, inserts a new timer before the existing one, lengthens the existing
+/// timer, and counts signals.
 const SECOND: &str = "
 journey: trial
 entry: [{ on: t.started }]
@@ -113,7 +114,8 @@ fn p99(load: &Load, from: Instant, to: Instant) -> Duration {
 /// Runs the scenario on a cluster of three nodes.
 ///
 /// # Errors
-/// An execution was not migrated exactly once, lost a timer or a signal, or ran its entry action again.
+/// An execution was not migrated exactly once, lost a timer or a signal, or ran its entry action
+/// again.
 pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let client = cluster.client()?;
     let count = scenario.executions;
@@ -141,8 +143,8 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         is_done.store(true, Ordering::Relaxed);
         times.map(|(killed, ended)| [quiet_from, begun, killed, ended])
     };
-    // Send signals to the executions being migrated, so that the two race. Sending starts before the baseline is measured, so
-    // that the load is the same throughout.
+    // Send signals to the executions being migrated, so that the two race. Sending starts before
+    // the baseline is measured, so that the load is the same throughout.
     let pinged = async {
         let mut sent = 0;
         while !is_done.load(Ordering::Relaxed) {
@@ -157,7 +159,8 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let timings = Timings {
         duration: ended - begun,
         quiet: p99(&ticks, quiet_from, begun),
-        // Exclude the last 100 ms, because signals that were in flight at the kill had to wait for the failover.
+        // Exclude the last 100 ms, because signals that were in flight at the kill had to wait for
+        // the failover.
         migrating: p99(&ticks, begun, killed - Duration::from_millis(100)),
         with_kill: p99(&ticks, begun, ended),
     };
@@ -177,7 +180,8 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     Ok(timings)
 }
 
-/// Runs the batch, and kills and restarts a node midway. Returns the times of the kill and of the batch's end.
+/// Runs the batch, and kills and restarts a node midway. Returns the times of the kill and of the
+/// batch's end.
 async fn migrate(
     cluster: &mut Cluster,
     client: &Client,

@@ -1,5 +1,5 @@
-//! Computes the expected results of the loan journey from a plain transition table. It shares no code with the server, so the two
-//! are unlikely to share a bug.
+//! Computes the expected results of the loan journey from a plain transition table. It shares no
+//! code with the server, so the two are unlikely to share a bug.
 
 use crate::data::Row;
 use anyhow::{Context, Result};
@@ -70,7 +70,8 @@ impl Expected {
                 Some(first) => (*first, "duplicate"),
                 None => {
                     let fate = all.row(row)?;
-                    // A signal that matches no customer is not stored, so a repeat is processed again.
+                    // A signal that matches no customer is not stored, so a repeat is processed
+                    // again.
                     if fate != "no_match" {
                         known.insert(event, fate);
                     }
@@ -155,8 +156,9 @@ impl Expected {
             .collect()
     }
 
-    /// The durations of completed visits by stage, as Path Finder computes them. It treats an out-of-order transition as
-    /// simultaneous with the previous one, so that the visits add up to the path's duration.
+    /// The durations of completed visits by stage, as Path Finder computes them. It treats an
+    /// out-of-order transition as simultaneous with the previous one, so that the visits add up to
+    /// the path's duration.
     pub fn path_stays(&self) -> BTreeMap<&str, Vec<i64>> {
         let mut all: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for stays in self.applications.values() {
@@ -176,7 +178,8 @@ impl Expected {
         Some(sum as f64 / stays.len() as f64 / 1e6)
     }
 
-    /// The lower and upper median duration, in seconds. They can differ only for an even number of visits.
+    /// The lower and upper median duration, in seconds. They can differ only for an even number of
+    /// visits.
     pub fn median(&self, stage: &str) -> Option<(f64, f64)> {
         let stays = self.stays.get(stage).filter(|s| !s.is_empty())?;
         let at = |i: usize| stays[i] as f64 / 1e6;

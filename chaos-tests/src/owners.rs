@@ -1,7 +1,9 @@
-//! Polls every node during a test, to check that a shard has only one owner at a time within a term.
+//! Polls every node during a test, to check that a shard has only one owner at a time within a
+//! term.
 //!
-//! Openraft 0.9 may elect a second leader with a higher node ID in the same term, once the first has lost its majority. Two
-//! claims in one term are therefore a violation only if the lower ID's comes after the higher one's.
+//! Openraft 0.9 may elect a second leader with a higher node ID in the same term, once the first
+//! has lost its majority. Two claims in one term are therefore a violation only if the lower ID's
+//! comes after the higher one's.
 
 use crate::cluster::{service, status};
 use anyhow::{Result, bail};

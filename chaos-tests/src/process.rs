@@ -42,8 +42,8 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// Any free ports on a random loopback address (all of 127/8 on Linux). With its own address, a stopped server does not lose
-    /// its ports to another test.
+    /// Any free ports on a random loopback address (all of 127/8 on Linux). With its own address, a
+    /// stopped server does not lose its ports to another test.
     pub fn free() -> Addresses {
         let [a, b, c] = rand::random::<[u8; 3]>();
         // Avoid 127.0/16, which other programs use.
@@ -67,7 +67,8 @@ pub struct Setup {
     pub advertise: Option<String>,
     /// A binary to run instead of this build, such as an earlier release.
     pub binary: Option<PathBuf>,
-    /// Whether the test can shift the server's clock and make its disk fail, through [`Server::faults`].
+    /// Whether the test can shift the server's clock and make its disk fail, through
+    /// [`Server::faults`].
     pub faults: bool,
 }
 
@@ -184,7 +185,8 @@ impl Server {
         Ok(server)
     }
 
-    /// Starts a stopped server with the same data and ports. Returns how long it took to become ready.
+    /// Starts a stopped server with the same data and ports. Returns how long it took to become
+    /// ready.
     pub async fn again(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         self.launch()?;
@@ -203,7 +205,8 @@ impl Server {
         Ok(())
     }
 
-    /// Waits until the server has printed its ID and addresses. After an error, it is no longer running.
+    /// Waits until the server has printed its ID and addresses. After an error, it is no longer
+    /// running.
     pub async fn listening(&mut self) -> Result<()> {
         let running = self.running.as_mut().context("the server does not run")?;
         let Some(startup) = running.startup.take() else {
@@ -355,12 +358,14 @@ impl Server {
         self.running.as_ref().map(|r| r.child.id())
     }
 
-    /// Whether the test has started the server and not stopped it. Unlike [`Server::lives`], this does not notice a crash.
+    /// Whether the test has started the server and not stopped it. Unlike [`Server::lives`], this
+    /// does not notice a crash.
     pub fn runs(&self) -> bool {
         self.running.is_some()
     }
 
-    /// Wipes a stopped server's data, as if its disk were replaced. It joins `seeds` at its next start.
+    /// Wipes a stopped server's data, as if its disk were replaced. It joins `seeds` at its next
+    /// start.
     pub fn lose_disk(&mut self, seeds: Vec<String>) -> Result<()> {
         if self.running.is_some() {
             bail!("the server runs: its disk cannot be taken");
@@ -453,7 +458,8 @@ impl Server {
 
     fn signal(&self, name: &str) -> Result<()> {
         let process = self.process().context("the server does not run")?;
-        // The standard library can send only SIGKILL, and the shell's built-in `kill` is always available.
+        // The standard library can send only SIGKILL, and the shell's built-in `kill` is always
+        // available.
         let sent = Command::new("sh").args(["-c", &format!("kill -{name} {process}")]).status()?;
         if !sent.success() {
             bail!("SIG{name} could not be sent: {sent}");

@@ -58,8 +58,8 @@ pub async fn unary(
     grpc.unary(Request::new(message), path, AsIs).await
 }
 
-/// Sends one message to a unary or streaming method, with a bearer token unless `token` is empty. Fails if the server rejects the
-/// call before its first response.
+/// Sends one message to a unary or streaming method, with a bearer token unless `token` is empty.
+/// Fails if the server rejects the call before its first response.
 pub async fn call_as(
     channel: Channel,
     method: &str,

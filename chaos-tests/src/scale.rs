@@ -1,4 +1,5 @@
-//! Scales tests by `SOJOURN_LOAD`. Crates that cannot depend on this one include the file with `#[path]`.
+//! Scales tests by `SOJOURN_LOAD`. Crates that cannot depend on this one include the file with
+//! `#[path]`.
 
 /// Multiplies a number of signals, faults or seeds by `SOJOURN_LOAD`, which defaults to 1.
 ///

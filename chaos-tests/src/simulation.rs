@@ -1,9 +1,10 @@
-//! Deterministic simulation of a cluster in one process. Each node has its own runtime, clock and disks, and one seed determines
-//! everything. A run injects the faults in its plan, ends them, and then requires the cluster to recover.
+//! Deterministic simulation of a cluster in one process. Each node has its own runtime, clock and
+//! disks, and one seed determines everything. A run injects the faults in its plan, ends them, and
+//! then requires the cluster to recover.
 //!
-//! The real `cluster` crate (log, groups, checkpoints, snapshots, membership changes and transfers) runs on simulated disks and a
-//! simulated network. It replicates either simple lists ([`machine`]) or the engine's [`shards`]. APIs and forwarding are tested
-//! only with real processes.
+//! The real `cluster` crate (log, groups, checkpoints, snapshots, membership changes and transfers)
+//! runs on simulated disks and a simulated network. It replicates either simple lists ([`machine`])
+//! or the engine's [`shards`]. APIs and forwarding are tested only with real processes.
 
 mod clients;
 pub mod clocks;
@@ -41,10 +42,11 @@ use std::time::Duration;
 const STEP: u64 = 5_000;
 /// The timeout of a client's call.
 const PATIENCE: Duration = Duration::from_millis(1_500);
-/// The error with which openraft 0.9 stops a group if its leader is deposed while reading a snapshot. The data is intact, so a
-/// node reopens the replica, unless it is the catalog's.
+/// The error with which openraft 0.9 stops a group if its leader is deposed while reading a
+/// snapshot. The data is intact, so a node reopens the replica, unless it is the catalog's.
 const RACE: &str = "when Read Snapshot(None): replication channel closed";
-/// The minimum time between two reopenings of a replica, in microseconds, as in `node/runtime/src/membership/replica_manager.rs`.
+/// The minimum time between two reopenings of a replica, in microseconds, as in
+/// `node/runtime/src/membership/replica_manager.rs`.
 const REOPEN_AFTER: u64 = 10_000_000;
 
 pub(crate) struct Simulation {
@@ -75,7 +77,8 @@ pub(crate) struct Simulation {
     common: Option<shards::Common>,
 }
 
-/// Runs a simulation. An error means that a node or its runtime could not start, so there is no verdict.
+/// Runs a simulation. An error means that a node or its runtime could not start, so there is no
+/// verdict.
 pub fn run(plan: &Plan) -> Result<Ended> {
     // Seed the thread-local randomness that the code under test uses.
     seed_thread(plan.seed);

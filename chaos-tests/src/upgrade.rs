@@ -1,4 +1,5 @@
-//! A rolling upgrade from the previous release under load, with one rollback. It follows the procedure in the manual.
+//! A rolling upgrade from the previous release under load, with one rollback. It follows the
+//! procedure in the manual.
 
 use crate::cli::{Cli, output};
 use crate::cluster::Cluster;
@@ -11,7 +12,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-/// A second journey for the load's signals, so that both releases have to replicate actions, action results and timers.
+/// A second journey for the load's signals, so that both releases have to replicate actions, action
+/// results and timers.
 const ACTIONS: &str = "
 journey: actions
 entry: [{ on: l.tick }]
@@ -29,10 +31,12 @@ stages:
   - { stage: done, end: done }
 ";
 
-/// Upgrades every node, rolls one back and forward again, and finishes the upgrade. Replicas are compared after each step.
+/// Upgrades every node, rolls one back and forward again, and finishes the upgrade. Replicas are
+/// compared after each step.
 ///
 /// # Errors
-/// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens a folder at the end.
+/// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens
+/// a folder at the end.
 pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let old = cluster.initial_binary().context("no binary to upgrade from")?;
     let old = old.to_owned();
@@ -53,8 +57,8 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let load = Load::start(client.clone(), plan);
 
     for place in 0..cluster.places() {
-        // Every node must refuse to finish the upgrade early. Ask each, because old and new nodes handle the request differently,
-        // and either kind may own the catalog.
+        // Every node must refuse to finish the upgrade early. Ask each, because old and new nodes
+        // handle the request differently, and either kind may own the catalog.
         for asked in 0..cluster.places() {
             finish_is_refused(&cluster.node(asked).commands()).await?;
         }
@@ -110,7 +114,8 @@ async fn use_released_features(cli: &Cli, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Until the upgrade is finished, the previous release must be able to restore what the new one backs up.
+/// Until the upgrade is finished, the previous release must be able to restore what the new one
+/// backs up.
 async fn old_binary_restores_a_backup(cluster: &Cluster, old: &Path) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let backups = scratch.path().join("backups").display().to_string();

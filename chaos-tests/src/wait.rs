@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 /// The initial polling interval.
 const AGAIN: Duration = Duration::from_millis(20);
 
-/// The maximum polling interval. At 50 polls per second, a debug build spends more time responding than making progress.
+/// The maximum polling interval. At 50 polls per second, a debug build spends more time responding
+/// than making progress.
 const AGAIN_AT_MOST: Duration = Duration::from_millis(160);
 
-/// Polls until `ask` returns a value or an error. After `within`, it fails with a message that names `what`.
+/// Polls until `ask` returns a value or an error. After `within`, it fails with a message that
+/// names `what`.
 pub async fn until<T>(
     what: &str,
     within: Duration,

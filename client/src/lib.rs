@@ -18,8 +18,9 @@
 //! # }
 //! ```
 //!
-//! The SDK uses only the public gRPC services. Nodes report where customers are, and any node accepts any request. The
-//! `journey` crate is used for offline linting and simulation, and to hash customers to shards.
+//! The SDK uses only the public gRPC services. Nodes report where customers are, and any node
+//! accepts any request. The `journey` crate is used for offline linting and simulation, and to hash
+//! customers to shards.
 
 #![warn(missing_docs)]
 

@@ -1,4 +1,5 @@
-//! Tests the SDK and the CLI against fault-injecting mock servers. The tests share one binary, so the mocks are compiled once.
+//! Tests the SDK and the CLI against fault-injecting mock servers. The tests share one binary, so
+//! the mocks are compiled once.
 
 mod cluster_commands;
 mod cluster_sending;

@@ -1,4 +1,5 @@
-//! Tests the requests, output and exit codes of `sojourn cluster …` against a server with scripted responses.
+//! Tests the requests, output and exit codes of `sojourn cluster …` against a server with scripted
+//! responses.
 
 use crate::world::{Server, World};
 use sojourn_client::cli::{Exit, Output, Standalone};

@@ -1,5 +1,6 @@
-//! Tests sending signals while shards move and nodes die, hang or are unreachable. Signals must go directly to their shard's
-//! owner where possible, and be applied exactly once, in order for each customer.
+//! Tests sending signals while shards move and nodes die, hang or are unreachable. Signals must go
+//! directly to their shard's owner where possible, and be applied exactly once, in order for each
+//! customer.
 
 #[path = "../../chaos-tests/src/scale.rs"]
 mod scale;
@@ -33,7 +34,8 @@ fn mixed(seed: u64, number: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in the order sent.
+/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in
+/// the order sent.
 async fn send_many(
     client: &Client,
     prefix: &str,
@@ -64,7 +66,8 @@ async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Sends signals until all of them go directly to their owners, which shows that the client has learnt the topology.
+/// Sends signals until all of them go directly to their owners, which shows that the client has
+/// learnt the topology.
 async fn straight(world: &World, client: &Client, round: &str) {
     let deadline = Instant::now() + LONG;
     for number in 0.. {
@@ -120,7 +123,8 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
         }
         assert!(Instant::now() < deadline);
     }
-    // If the shard has no owner, the client returns the server's error, and the outcome is not unknown.
+    // If the shard has no owner, the client returns the server's error, and the outcome is not
+    // unknown.
     world.owners(&[0]);
     let short = client.with_deadline(Duration::from_secs(2));
     let error = short.receipt(&customer, "t", "1").await.expect_err("it has no owner");
@@ -183,7 +187,8 @@ async fn a_node_that_dies_under_load_is_passed_over() {
             async move { send_many(&client, "c", 20_000, 500).await }
         });
         until("nothing arrives", || world.applied() > 2_000).await;
-        // Kill the client's default node, which owns half of the shards. They get new owners only later.
+        // Kill the client's default node, which owns half of the shards. They get new owners only
+        // later.
         drop(servers.pop());
         let before = world.applied();
         if forwards {
@@ -218,7 +223,8 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
         let mut moved_at = (0, Instant::now());
         while !sending.is_finished() {
             let asked = world.requests();
-            // Move the shards every 200 requests, or after 100 ms in case every signal is waiting for a shard with no owner.
+            // Move the shards every 200 requests, or after 100 ms in case every signal is waiting
+            // for a shard with no owner.
             if asked >= moved_at.0 + 200 || moved_at.1.elapsed() > Duration::from_millis(100) {
                 moved_at = (asked, Instant::now());
                 moves += 1;
@@ -260,7 +266,8 @@ async fn an_address_that_cannot_be_reached_is_gone_round() {
     let world = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=3).map(|id| world.join(id)).collect();
-    // Node 2 advertises a closed port on an otherwise unused loopback address, and node 3 a malformed address.
+    // Node 2 advertises a closed port on an otherwise unused loopback address, and node 3 a
+    // malformed address.
     let nowhere = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
         .expect("a port is free");

@@ -487,6 +487,7 @@ async fn a_bench_of_a_cluster_asks_each_owner() {
         }
     }
     let (straight, astray) = world.ways();
-    // The signals that start the executions may reach the wrong node, because the topology is not known yet.
+    // The signals that start the executions may reach the wrong node, because the topology is not
+    // known yet.
     assert!(straight > 0 && astray <= 3 * 400, "{straight} straight, {astray} astray");
 }

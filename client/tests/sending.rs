@@ -21,7 +21,8 @@ fn mixed(seed: u64, number: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in the order sent.
+/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in
+/// the order sent.
 async fn send_many(
     client: &Client,
     count: usize,
@@ -89,7 +90,8 @@ async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
     let client = client(&server, Duration::from_secs(3)).await;
     let outcome = client.send(signal("ada", "1")).await.expect("it was sent");
     assert!(matches!(&outcome, Outcome::Unknown(e) if e.is_unknown()), "{outcome:?}");
-    // The first client is still waiting for a response on its stream, so resend the signal from a new client.
+    // The first client is still waiting for a response on its stream, so resend the signal from a
+    // new client.
     let again = Client::connect(server.url()).await.expect("the server is there");
     let outcome = again.send(signal("ada", "1")).await.expect("it was sent");
     let receipt = outcome.receipt().expect("it has a receipt");

@@ -1,5 +1,6 @@
-//! A mock server for the public services, which records the signals that it applies and injects faults. It has its own runtime,
-//! so that stopping it breaks its connections just as killing a process would.
+//! A mock server for the public services, which records the signals that it applies and injects
+//! faults. It has its own runtime, so that stopping it breaks its connections just as killing a
+//! process would.
 
 mod admin;
 pub mod cluster;
@@ -139,7 +140,8 @@ impl State {
         self.receipts.get(&key).cloned()
     }
 
-    /// Applies a signal. A customer's first gets the fate `started`, later ones get `moved`, and a repeated ID is a duplicate.
+    /// Applies a signal. A customer's first gets the fate `started`, later ones get `moved`, and a
+    /// repeated ID is a duplicate.
     fn apply(&mut self, signal: &v1::Signal) -> v1::Receipt {
         let key = (signal.source.clone(), signal.id.clone());
         if let Some(first) = self.receipts.get(&key) {
@@ -267,7 +269,8 @@ impl Server {
         Server::at(world, Server::anywhere())
     }
 
-    /// Returns a fresh loopback address with port 0, so that no other test takes over the port after the server stops.
+    /// Returns a fresh loopback address with port 0, so that no other test takes over the port
+    /// after the server stops.
     pub fn anywhere() -> SocketAddr {
         static COUNT: AtomicU8 = AtomicU8::new(1);
         let [.., a, b] = std::process::id().to_be_bytes();

@@ -1,7 +1,7 @@
 //! Benchmarks log writes, proposals, entry encoding and shard lookup.
 //!
-//! The log is in the temporary directory and is really synced, so fsync dominates the first two. The network, journey logic
-//! and real state machines are not measured.
+//! The log is in the temporary directory and is really synced, so fsync dominates the first two.
+//! The network, journey logic and real state machines are not measured.
 
 #[path = "../tests/common/mod.rs"]
 mod common;
@@ -84,8 +84,8 @@ fn write(c: &mut Criterion) {
     benches.finish();
 }
 
-/// Times concurrent proposals until they are applied, and prints how many shared an fsync. openraft syncs a group's entries
-/// one at a time, so only entries of different groups are batched.
+/// Times concurrent proposals until they are applied, and prints how many shared an fsync. openraft
+/// syncs a group's entries one at a time, so only entries of different groups are batched.
 fn propose(c: &mut Criterion) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let mut benches = c.benchmark_group("group/propose");

@@ -2,8 +2,8 @@
 
 use std::io;
 
-/// Runs `work` on a new thread with a low priority, and blocks until it is done. Threads that it starts inherit the
-/// priority.
+/// Runs `work` on a new thread with a low priority, and blocks until it is done. Threads that it
+/// starts inherit the priority.
 ///
 /// # Errors
 /// The thread cannot be started.
@@ -15,7 +15,8 @@ pub fn run<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     let thread = std::thread::Builder::new().name("sojourn-back".to_owned());
     std::thread::scope(|scope| {
         let running = thread.spawn_scoped(scope, || {
-            // Only Linux applies this to the calling thread alone. If it fails, the work merely competes with signals.
+            // Only Linux applies this to the calling thread alone. If it fails, the work merely
+            // competes with signals.
             #[cfg(target_os = "linux")]
             let _ = rustix::process::nice(10);
             work()

@@ -1,9 +1,10 @@
-//! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are compiled in only with the
-//! `put-back` feature.
+//! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are
+//! compiled in only with the `put-back` feature.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// Log writes are acknowledged before they are durable. Affects only the writer task of simulations.
+    /// Log writes are acknowledged before they are durable. Affects only the writer task of
+    /// simulations.
     AckBeforeFsync,
     /// Reads use local state without confirming leadership with a majority.
     StaleRead,

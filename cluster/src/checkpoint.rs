@@ -1,8 +1,9 @@
-//! Stores a group's state as a checkpoint: a full copy (the base) followed by deltas. Each of these is a numbered
-//! generation of compressed chunks. The manifest lists the generations, and is written last.
+//! Stores a group's state as a checkpoint: a full copy (the base) followed by deltas. Each of these
+//! is a numbered generation of compressed chunks. The manifest lists the generations, and is
+//! written last.
 //!
-//! [`CheckpointStore`] is sled in production and a simulated disk in simulations. Chunks are opaque here, and the
-//! caller decides when a checkpoint is due.
+//! [`CheckpointStore`] is sled in production and a simulated disk in simulations. Chunks are opaque
+//! here, and the caller decides when a checkpoint is due.
 
 mod pins;
 mod received;
@@ -21,16 +22,18 @@ use std::cell::RefCell;
 const BATCH_CHUNKS: usize = 16;
 /// Old chunks are removed this many at a time.
 const DELETE_CHUNKS: u32 = 100;
-/// A checkpoint with this many generations (its base plus its deltas) is replaced by a full one, however small the deltas
-/// are.
+/// A checkpoint with this many generations (its base plus its deltas) is replaced by a full one,
+/// however small the deltas are.
 const MAX_GENERATIONS: usize = 64;
-/// The header holds a CRC-32C of the rest (4 bytes), a compression flag (1) and the uncompressed length (4).
+/// The header holds a CRC-32C of the rest (4 bytes), a compression flag (1) and the uncompressed
+/// length (4).
 const CHUNK_HEADER: usize = 9;
 const PACKED: u8 = 1;
 /// Chunks are normally 4 to 16 KiB, so a stored length above this limit indicates corruption.
 const MAX_CHUNK: usize = 64 << 20;
 
-// A failed checkpoint's chunks remain until a later checkpoint succeeds, even if the disk is nearly full.
+// A failed checkpoint's chunks remain until a later checkpoint succeeds, even if the disk is nearly
+// full.
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreFault {
@@ -74,7 +77,8 @@ pub trait CheckpointStore: Send + Sync + 'static {
     /// Makes everything stored so far durable.
     ///
     /// # Errors
-    /// Also fails if unflushed data of `group` was lost in an earlier failure, even during another group's call.
+    /// Also fails if unflushed data of `group` was lost in an earlier failure, even during another
+    /// group's call.
     fn flush(&self, group: GroupId) -> Result<(), StoreFault>;
 
     fn manifest(&self, group: GroupId) -> Result<Option<Vec<u8>>, StoreFault>;
@@ -142,7 +146,8 @@ fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
 }
 
 thread_local! {
-    /// Creating a decompressor executes `cpuid`, which takes longer on a virtual machine than decompressing a chunk.
+    /// Creating a decompressor executes `cpuid`, which takes longer on a virtual machine than
+    /// decompressing a chunk.
     static UNPACKER: RefCell<zstd::bulk::Decompressor<'static>> = RefCell::default();
 }
 
@@ -186,8 +191,8 @@ fn fault(what: String) -> StoreFault {
     StoreFault { what, damaged: true }
 }
 
-/// Whether the next checkpoint should be a full one (a base) instead of a delta. It should if there are too many deltas, or
-/// if together they exceed half the size of the current base.
+/// Whether the next checkpoint should be a full one (a base) instead of a delta. It should if there
+/// are too many deltas, or if together they exceed half the size of the current base.
 pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
     let Some((base, deltas)) = last.and_then(|m| m.generations.split_first()) else {
         return true;
@@ -196,8 +201,9 @@ pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
         || deltas.iter().map(|d| d.stored_bytes).sum::<u64>() > base.stored_bytes / 2
 }
 
-/// Writes the state captured in `cut` as a new generation, and returns the new manifest. The history is made durable first,
-/// then the chunks and finally the manifest, so a crash never leaves a manifest that refers to missing data.
+/// Writes the state captured in `cut` as a new generation, and returns the new manifest. The
+/// history is made durable first, then the chunks and finally the manifest, so a crash never leaves
+/// a manifest that refers to missing data.
 ///
 /// The generation is a delta on top of `last`, or a base if `last` is `None`.
 pub(crate) fn write(
@@ -296,8 +302,8 @@ pub(crate) fn finish(
     Ok(())
 }
 
-/// Deletes the generations that are neither in `manifest` nor pinned. No flush is needed: at worst, a crash brings them
-/// back.
+/// Deletes the generations that are neither in `manifest` nor pinned. No flush is needed: at worst,
+/// a crash brings them back.
 pub(crate) fn delete_old(
     store: &dyn CheckpointStore,
     pins: &Pins,
@@ -312,7 +318,8 @@ pub(crate) fn delete_old(
     Ok(())
 }
 
-/// Durably deletes a group's checkpoints. The manifest goes first, because chunks are ignored without it.
+/// Durably deletes a group's checkpoints. The manifest goes first, because chunks are ignored
+/// without it.
 pub(crate) fn forget(store: &dyn CheckpointStore, group: GroupId) -> Result<(), StoreFault> {
     store.delete_manifest(group)?;
     store.flush(group)?;

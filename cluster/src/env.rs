@@ -1,6 +1,7 @@
 //! The machine resources that a node uses, each of which can be real or simulated.
 //!
-//! These are the log, the checkpoint store, and threads or tasks. Time and randomness are in [`crate::runtime`].
+//! These are the log, the checkpoint store, and threads or tasks. Time and randomness are in
+//! [`crate::runtime`].
 
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
@@ -13,7 +14,8 @@ use std::time::Duration;
 pub enum Executor {
     /// The log's writer has a thread; checkpoints are written on threads that may block.
     Threads,
-    /// Everything runs as a task on the host's runtime, which keeps single-threaded simulations deterministic.
+    /// Everything runs as a task on the host's runtime, which keeps single-threaded simulations
+    /// deterministic.
     Tasks {
         /// How long the next write of the log takes.
         write_takes: Arc<dyn Fn() -> Duration + Send + Sync>,

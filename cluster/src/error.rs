@@ -60,7 +60,8 @@ impl OpenError {
 
 /// A failed write or fsync. The node acknowledges nothing further and must stop.
 ///
-/// The write is never retried, because after a failed fsync the files' contents are unknown until they are reread.
+/// The write is never retried, because after a failed fsync the files' contents are unknown until
+/// they are reread.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     /// The failed operation and the operating system's error.

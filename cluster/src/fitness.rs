@@ -1,11 +1,12 @@
-//! Decides whether this node is able to serve as an owner, from the probes that nodes exchange and the state of its disk.
+//! Decides whether this node is able to serve as an owner, from the probes that nodes exchange and
+//! the state of its disk.
 //!
-//! Raft only needs the leader to reach its followers, but an owner must also be reachable by the nodes that forward
-//! requests to it. A probe and its response both carry their sender's health report, so two nodes know each other's state
-//! as long as either can call the other.
+//! Raft only needs the leader to reach its followers, but an owner must also be reachable by the
+//! nodes that forward requests to it. A probe and its response both carry their sender's health
+//! report, so two nodes know each other's state as long as either can call the other.
 //!
-//! Link faults are detected by counting probes instead of measuring time. An overloaded or paused machine is slow in both
-//! directions, so it is not mistaken for one with a one-way link.
+//! Link faults are detected by counting probes instead of measuring time. An overloaded or paused
+//! machine is slow in both directions, so it is not mistaken for one with a one-way link.
 
 pub(crate) mod disk;
 pub(crate) mod pace;
@@ -21,11 +22,13 @@ use std::time::Duration;
 pub(crate) const ROUND: Duration = Duration::from_millis(500);
 /// A node reports that it cannot call a peer after this many failed probes in a row.
 const FAILURES: u32 = 2;
-/// A failing link counts as one-way once this many consecutive probes have succeeded in the opposite direction.
+/// A failing link counts as one-way once this many consecutive probes have succeeded in the
+/// opposite direction.
 const CONFIRMATIONS: u32 = 4;
 /// A peer's health report expires after this many probe rounds.
 const REPORT_ROUNDS: u32 = 5;
-/// A node that has recovered is offered no ownership for this many rounds. Each relapse doubles the number.
+/// A node that has recovered is offered no ownership for this many rounds. Each relapse doubles the
+/// number.
 const PROBATION_ROUNDS: u32 = 4;
 /// The longest probation, in rounds.
 const PROBATION_ROUNDS_MAX: u32 = 64;
@@ -35,14 +38,15 @@ const FORGET_ROUNDS: u32 = 120;
 /// A node's ability to serve as an owner.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Fitness {
-    /// The node cannot talk directly to a majority, because some links work in only one direction or only through a third
-    /// node.
+    /// The node cannot talk directly to a majority, because some links work in only one direction
+    /// or only through a third node.
     pub cut_off: bool,
     /// A write to the node's disk has been blocked for several seconds.
     pub disk_stalled: bool,
     /// The node's disk or processor is much slower than those of most of its peers.
     pub lagging: bool,
-    /// The node has only just recovered. It may stand for election, but no groups should be transferred to it yet.
+    /// The node has only just recovered. It may stand for election, but no groups should be
+    /// transferred to it yet.
     pub on_probation: bool,
 }
 
@@ -68,7 +72,8 @@ struct Peer {
     failures: u32,
     /// The number of probes received from the peer while this node could not call it directly.
     only_inbound: u32,
-    /// The number of consecutive responses in which the peer reported that it cannot call this node directly.
+    /// The number of consecutive responses in which the peer reported that it cannot call this node
+    /// directly.
     only_outbound: u32,
 }
 
@@ -162,8 +167,8 @@ impl Assessment {
         };
     }
 
-    /// Whether one-way links leave this node unable to call a majority, or to be called by one. A link counts as one-way
-    /// after `confirmations` probes have shown it to be.
+    /// Whether one-way links leave this node unable to call a majority, or to be called by one. A
+    /// link counts as one-way after `confirmations` probes have shown it to be.
     fn is_cut_off(&self, confirmations: u32) -> bool {
         let lacks_majority = |evidence: fn(&Peer) -> u32| {
             let running = self.peers.values().filter(|peer| peer.report.is_some());
@@ -200,7 +205,8 @@ impl Assessment {
         if !report.detours.contains(&self.me) {
             peer.only_outbound = 0;
         }
-        // A peer with a stalled disk can stop reading its streams, which says nothing about the link.
+        // A peer with a stalled disk can stop reading its streams, which says nothing about the
+        // link.
         if (peer.failures >= FAILURES && !report.disk_stalled) || self.detours.contains(&node) {
             peer.only_inbound = peer.only_inbound.saturating_add(1);
         }
@@ -263,9 +269,10 @@ impl Assessment {
             && is_majority(followers.count(), voters.len())
     }
 
-    /// Whether this node should stay out of a group's elections, because it is cut off or its disk has stalled, and another
-    /// voter could lead. One probe that shows it to be cut off is enough. Otherwise a node whose address its peers cannot
-    /// resolve yet could win an election just after it starts.
+    /// Whether this node should stay out of a group's elections, because it is cut off or its disk
+    /// has stalled, and another voter could lead. One probe that shows it to be cut off is enough.
+    /// Otherwise a node whose address its peers cannot resolve yet could win an election just after
+    /// it starts.
     pub fn yields(&self, group: GroupId, voters: &BTreeSet<NodeId>) -> bool {
         (self.fitness.disk_stalled || self.is_cut_off(1))
             && voters.iter().any(|voter| self.could_lead(*voter, group, voters))

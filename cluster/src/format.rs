@@ -1,7 +1,7 @@
 //! The on-disk format: one format byte followed by protobuf.
 //!
-//! It is used for log entries, votes, log positions and checkpoint manifests. Field and kind numbers are permanent, so add
-//! new ones instead of changing them.
+//! It is used for log entries, votes, log positions and checkpoint manifests. Field and kind
+//! numbers are permanent, so add new ones instead of changing them.
 
 use crate::id::Position;
 use crate::machine::EntryKind;
@@ -228,8 +228,8 @@ impl Covering for Manifest {
     }
 }
 
-/// Encodes a checkpoint's log position and membership for the state machine, which stores them with its history as opaque
-/// bytes.
+/// Encodes a checkpoint's log position and membership for the state machine, which stores them with
+/// its history as opaque bytes.
 pub fn encode_cover(cover: &Cover) -> Vec<u8> {
     encode(cover)
 }

@@ -40,11 +40,13 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-/// How long to wait for openraft to register a checkpoint. On timeout, purging is left to the next checkpoint.
+/// How long to wait for openraft to register a checkpoint. On timeout, purging is left to the next
+/// checkpoint.
 const SETTLE_WITHIN: Duration = Duration::from_secs(10);
 /// The delay before retrying a leadership check that reached no majority.
 const CONFIRM_RETRY: Duration = Duration::from_millis(20);
-/// One round of confirming leadership for reads takes at most this long. It may wait for several slow writes.
+/// One round of confirming leadership for reads takes at most this long. It may wait for several
+/// slow writes.
 const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
 /// A replica counts as stale after this long without contact from a leader.
 const SILENCE: Duration = Duration::from_secs(2);
@@ -132,11 +134,13 @@ pub(crate) struct GroupInner {
     /// The entries covered by a checkpoint are being purged.
     purging: AtomicBool,
     transport: Arc<dyn Transport>,
-    /// The target of a leadership transfer in progress. New proposals are rejected while this is set.
+    /// The target of a leadership transfer in progress. New proposals are rejected while this is
+    /// set.
     transferring: watch::Sender<Option<NodeId>>,
     /// The number of proposals in flight.
     proposing: watch::Sender<usize>,
-    /// The number of live `HeldBack` guards. This replica does not stand for election while any exist.
+    /// The number of live `HeldBack` guards. This replica does not stand for election while any
+    /// exist.
     held_back: AtomicUsize,
     /// Whether this replica may stand for election.
     campaigns: Mutex<bool>,
@@ -147,7 +151,8 @@ pub(crate) struct GroupInner {
     led_since: Mutex<Instant>,
     /// When this replica last accepted a request from the leader.
     heard: Mutex<Option<Instant>>,
-    /// The commit index when contact with a leader resumed. The replica is stale until it has applied this index.
+    /// The commit index when contact with a leader resumed. The replica is stale until it has
+    /// applied this index.
     missed: AtomicU64,
     yielding: yielding::Yielding,
     recovery: recovery::Recovery,
@@ -238,8 +243,9 @@ impl Group {
         self.inner.replica.applied().subscribe()
     }
 
-    /// How stale this replica may be: the time since a leader last heard from a majority, or a follower from its leader.
-    /// `None` if there has been no such contact since the group was opened.
+    /// How stale this replica may be: the time since a leader last heard from a majority, or a
+    /// follower from its leader. `None` if there has been no such contact since the group was
+    /// opened.
     pub fn age(&self) -> Option<Duration> {
         if self.inner.raft.metrics().borrow().state == openraft::ServerState::Leader {
             return self.inner.unconfirmed_for();
@@ -247,16 +253,17 @@ impl Group {
         self.inner.heard.lock().map(|heard| heard.elapsed())
     }
 
-    /// Whether this replica is in contact with its leader (or, as leader, a majority) and has caught up after any outage.
+    /// Whether this replica is in contact with its leader (or, as leader, a majority) and has
+    /// caught up after any outage.
     pub fn is_current(&self) -> bool {
         let applied = self.inner.replica.applied().borrow().map_or(0, |at| at.index);
         self.age().is_some_and(|age| age < SILENCE)
             && applied >= self.inner.missed.load(Ordering::Acquire)
     }
 
-    /// Whether this replica may stand for election when there is no leader. It may not while its history has gaps, while it
-    /// receives a snapshot, while it defers to a healthier voter, or after a restart until it has confirmed its log and
-    /// listened for a leader.
+    /// Whether this replica may stand for election when there is no leader. It may not while its
+    /// history has gaps, while it receives a snapshot, while it defers to a healthier voter, or
+    /// after a restart until it has confirmed its log and listened for a leader.
     pub fn campaigns(&self) -> bool {
         *self.inner.campaigns.lock()
     }
@@ -271,27 +278,28 @@ impl Group {
     /// Entries are ordered by when these futures are first polled.
     ///
     /// # Errors
-    /// `NotOwner`, `TooLarge` and `Closed` guarantee that the entry was not appended. Any other failure, including a missed
-    /// `deadline`, is `Unknown`.
+    /// `NotOwner`, `TooLarge` and `Closed` guarantee that the entry was not appended. Any other
+    /// failure, including a missed `deadline`, is `Unknown`.
     pub async fn propose(
         &self,
         kind: EntryKind,
         body: Bytes,
         deadline: Instant,
     ) -> Result<Proposed, ProposeError> {
-        // openraft 0.9 syncs each entry before it appends the next, so only different groups share an fsync. A group's
-        // throughput is the disk's sync rate times the work that callers batch into an entry.
+        // openraft 0.9 syncs each entry before it appends the next, so only different groups share
+        // an fsync. A group's throughput is the disk's sync rate times the work that callers batch
+        // into an entry.
         let inner = &*self.inner;
-        // Count the proposal before checking for a transfer. A transfer must wait for every admitted proposal, which could
-        // otherwise be truncated from the old leader's log.
+        // Count the proposal before checking for a transfer. A transfer must wait for every
+        // admitted proposal, which could otherwise be truncated from the old leader's log.
         let _proposing = Proposing::begin(&inner.proposing);
         inner.must_own()?;
         let limit = inner.settings.max_entry_bytes;
         if body.len() > limit {
             return Err(ProposeError::TooLarge { bytes: body.len(), limit });
         }
-        // From here on, any error leaves the outcome unknown. Even openraft's "forward to leader" can be returned for an
-        // entry that another leader later commits.
+        // From here on, any error leaves the outcome unknown. Even openraft's "forward to leader"
+        // can be returned for an entry that another leader later commits.
         let unknown = |why: String| ProposeError::Unknown { why };
         match tokio::time::timeout_at(deadline, inner.raft.client_write(Proposal { kind, body }))
             .await
@@ -302,8 +310,9 @@ impl Group {
         }
     }
 
-    /// Confirms that this node still leads, and waits until everything committed before this call is applied here.
-    /// A read of the machine after it is linearizable. Reads that come together share one confirmation.
+    /// Confirms that this node still leads, and waits until everything committed before this call
+    /// is applied here. A read of the machine after it is linearizable. Reads that come together
+    /// share one confirmation.
     ///
     /// # Errors
     /// `NotOwner`, `Closed`; `Unknown` when leadership could not be confirmed before `deadline`.
@@ -332,7 +341,8 @@ impl Group {
         }
     }
 
-    /// Requests a checkpoint of all applied entries. The receiver yields the position that it covers.
+    /// Requests a checkpoint of all applied entries. The receiver yields the position that it
+    /// covers.
     pub fn checkpoint_now(&self) -> oneshot::Receiver<Result<Option<Position>, CheckpointError>> {
         let (tx, rx) = oneshot::channel();
         if let Err(refused) = self.inner.requests.send(CheckpointRequest::Now(self.inner.id, tx))
@@ -362,8 +372,8 @@ impl Group {
         }
     }
 
-    /// Stops the replica, keeping its applied state, log and checkpoints. Avoid calling this while another call on the
-    /// group is in progress, because it then waits for up to several seconds.
+    /// Stops the replica, keeping its applied state, log and checkpoints. Avoid calling this while
+    /// another call on the group is in progress, because it then waits for up to several seconds.
     pub async fn close(&self) {
         self.inner.closing.store(true, Ordering::Release);
         self.inner.replica.end();
@@ -371,7 +381,8 @@ impl Group {
             tracing::warn!(group = %self.inner.id, %error, "a group did not shut down cleanly");
         }
         self.closed().await;
-        // openraft's tasks release the log and the replica shortly after shutdown. They send no notification, so poll.
+        // openraft's tasks release the log and the replica shortly after shutdown. They send no
+        // notification, so poll.
         let until = Instant::now() + LET_GO_WITHIN;
         while (Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_let_go())
             && Instant::now() < until
@@ -407,14 +418,16 @@ impl Group {
         &self.inner.asked
     }
 
-    /// Writes a checkpoint and purges the entries that it covers, except for `keep` bytes for slow followers.
+    /// Writes a checkpoint and purges the entries that it covers, except for `keep` bytes for slow
+    /// followers.
     pub(crate) async fn checkpoint(&self, keep: u64) -> Result<Option<Position>, CheckpointError> {
         let covered = self.inner.replica.checkpoint().await?;
         if let Some(covered) = covered
             && !self.inner.purging.swap(true, Ordering::AcqRel)
         {
-            // Purge in the background to avoid a deadlock: openraft registers the checkpoint between two applied batches,
-            // and the current batch may be waiting for the next checkpoint.
+            // Purge in the background to avoid a deadlock: openraft registers the checkpoint
+            // between two applied batches, and the current batch may be waiting for the next
+            // checkpoint.
             let inner = self.inner.clone();
             tokio::spawn(async move {
                 inner.purge(covered, keep).await;
@@ -454,7 +467,8 @@ impl GroupInner {
             let mut metrics = self.raft.metrics();
             let mut asked = false;
             while metrics.borrow_and_update().snapshot < Some(covered) {
-                // Trigger only once. The metrics change for many reasons, and each trigger would write another checkpoint.
+                // Trigger only once. The metrics change for many reasons, and each trigger would
+                // write another checkpoint.
                 if !asked && self.replica.reported() < Some(covered) {
                     asked = true;
                     self.raft.trigger().snapshot().await.map_err(|e| e.to_string())?;
@@ -482,7 +496,8 @@ impl GroupInner {
                 Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(forward))) => {
                     return Err(ProposeError::NotOwner { leader: forward.leader_id });
                 }
-                // No majority answered this round of heartbeats. Retry, since the next round may succeed.
+                // No majority answered this round of heartbeats. Retry, since the next round may
+                // succeed.
                 Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
                     tokio::time::sleep(CONFIRM_RETRY).await;
                     self.must_own()?;
@@ -491,7 +506,8 @@ impl GroupInner {
             }
         };
         let id = confirmed.ok_or_else(|| unknown("the group has no entries yet".to_owned()))?;
-        // openraft's applied index can run ahead of the state that readers see, so wait for the replica's own.
+        // openraft's applied index can run ahead of the state that readers see, so wait for the
+        // replica's own.
         let mut applied = self.replica.applied().subscribe();
         let seen = applied.wait_for(|at| at.is_some_and(|at| at.index >= id.index)).await;
         seen.map(|at| at.unwrap_or_else(|| id.into())).map_err(|e| unknown(e.to_string()))

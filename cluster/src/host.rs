@@ -1,4 +1,5 @@
-//! The resources that all of a node's groups share: the log, its writer, the checkpoints and their maintenance.
+//! The resources that all of a node's groups share: the log, its writer, the checkpoints and their
+//! maintenance.
 //!
 //! The host knows the number and size of its groups, but not what they replicate.
 
@@ -43,20 +44,23 @@ pub struct HostConfig {
     pub dir: PathBuf,
     /// This node.
     pub node: NodeId,
-    /// The other nodes that this one has met before. Each replica compares its log with theirs when it
-    /// opens, because a damaged log may no longer list them as members.
+    /// The other nodes that this one has met before. Each replica compares its log with theirs when
+    /// it opens, because a damaged log may no longer list them as members.
     pub known_nodes: BTreeSet<NodeId>,
-    /// The log growth that triggers a group's checkpoint. At twice this amount, the group stops applying entries.
+    /// The log growth that triggers a group's checkpoint. At twice this amount, the group stops
+    /// applying entries.
     pub checkpoint_log_bytes: u64,
-    /// The buffered history that triggers a group's checkpoint. At twice this amount, the group stops applying entries.
+    /// The buffered history that triggers a group's checkpoint. At twice this amount, the group
+    /// stops applying entries.
     pub checkpoint_waiting_bytes: u64,
-    /// The interval between checkpoints of a group that has changed. Groups that are due together are staggered by up to
-    /// one more interval.
+    /// The interval between checkpoints of a group that has changed. Groups that are due together
+    /// are staggered by up to one more interval.
     pub checkpoint_every: Duration,
-    /// The limit on the log that a restart would replay, over all groups. Above it, the group with the most is
-    /// checkpointed.
+    /// The limit on the log that a restart would replay, over all groups. Above it, the group with
+    /// the most is checkpointed.
     pub replay_bytes: u64,
-    /// How much checkpointed log each group keeps for slow followers. Reduced when many groups share the log.
+    /// How much checkpointed log each group keeps for slow followers. Reduced when many groups
+    /// share the log.
     pub keep_log_bytes: u64,
     /// Replaces `keep_log_bytes` in a group with a single voter.
     pub keep_log_bytes_alone: u64,
@@ -175,7 +179,8 @@ struct HostShared {
     stats: Arc<LogStats>,
     failed: watch::Sender<Option<Failure>>,
     groups: Mutex<BTreeMap<GroupId, Group>>,
-    /// Groups that are being opened, closed or deleted. Only one of these operations runs on a group at a time.
+    /// Groups that are being opened, closed or deleted. Only one of these operations runs on a
+    /// group at a time.
     opening: Mutex<BTreeSet<GroupId>>,
     /// Groups that have been opened since the host started, or have failed to open.
     ever_opened: Mutex<BTreeSet<GroupId>>,
@@ -183,8 +188,8 @@ struct HostShared {
     known_nodes: Mutex<BTreeSet<NodeId>>,
     requests: mpsc::UnboundedSender<CheckpointRequest>,
     purge: Arc<PurgeSignal>,
-    /// Serialises purging log files with deleting a group. Rewriting a group's entries during its deletion could mix them
-    /// with those of a later replica.
+    /// Serialises purging log files with deleting a group. Rewriting a group's entries during its
+    /// deletion could mix them with those of a later replica.
     freeing: tokio::sync::Mutex<()>,
     transport: Arc<dyn Transport>,
     assessment: Arc<Mutex<Assessment>>,
@@ -210,8 +215,9 @@ impl Drop for GroupLock {
     }
 }
 
-/// The resources shared by a node's groups. Dropping it without [`Host::close`] acts like a crash: nothing more is written.
-/// Its groups fail at their next write, and keep the files open until the runtime stops.
+/// The resources shared by a node's groups. Dropping it without [`Host::close`] acts like a crash:
+/// nothing more is written. Its groups fail at their next write, and keep the files open until the
+/// runtime stops.
 pub struct Host {
     shared: Arc<HostShared>,
     report: OpenReport,
@@ -239,11 +245,12 @@ impl Drop for Host {
 }
 
 impl Host {
-    /// Opens or creates the log and the checkpoints in `cfg.dir`. Must be called within a tokio runtime.
+    /// Opens or creates the log and the checkpoints in `cfg.dir`. Must be called within a tokio
+    /// runtime.
     ///
     /// # Errors
-    /// The directory is locked, the settings are invalid, an I/O error occurs, or the log is corrupt. A corrupt log is left
-    /// unchanged.
+    /// The directory is locked, the settings are invalid, an I/O error occurs, or the log is
+    /// corrupt. A corrupt log is left unchanged.
     pub async fn open(cfg: HostConfig) -> Result<Host, OpenError> {
         Host::open_among(cfg, Arc::new(Unconnected)).await
     }
@@ -336,8 +343,8 @@ impl Host {
         &self.report
     }
 
-    /// Replaces [`HostConfig::known_nodes`] for the replicas that open from now on. A node that knew
-    /// nobody when it started has no shared past to lose, and continues to ask nobody.
+    /// Replaces [`HostConfig::known_nodes`] for the replicas that open from now on. A node that
+    /// knew nobody when it started has no shared past to lose, and continues to ask nobody.
     pub fn update_known_nodes(&self, nodes: BTreeSet<NodeId>) {
         if !self.shared.cfg.known_nodes.is_empty() {
             *self.shared.known_nodes.lock() = nodes;
@@ -359,7 +366,8 @@ impl Host {
         self.shared.failed.subscribe()
     }
 
-    /// Tells the purge thread to stop, and returns it if it is safe to join. After a failed fsync, it may hang.
+    /// Tells the purge thread to stop, and returns it if it is safe to join. After a failed fsync,
+    /// it may hang.
     fn stop_purging(&self) -> Option<JoinHandle<()>> {
         *self.shared.purge.ended.lock() = true;
         self.shared.purge.changed.notify_all();
@@ -383,7 +391,8 @@ impl Host {
         }
     }
 
-    /// Closes all groups, flushes queued writes and releases the files. Does not write a checkpoint.
+    /// Closes all groups, flushes queued writes and releases the files. Does not write a
+    /// checkpoint.
     pub async fn close(&self) {
         self.shared.transport.stop();
         let groups = std::mem::take(&mut *self.shared.groups.lock());
@@ -411,8 +420,9 @@ impl HostShared {
         self.groups.lock().get(&id).cloned()
     }
 
-    /// How much log each group keeps for slow followers. The total is capped at half the purge threshold. Otherwise the log
-    /// could never shrink below it, and old entries would be rewritten endlessly.
+    /// How much log each group keeps for slow followers. The total is capped at half the purge
+    /// threshold. Otherwise the log could never shrink below it, and old entries would be rewritten
+    /// endlessly.
     fn keep_log_bytes(&self) -> u64 {
         let groups = self.groups.lock().len().max(1) as u64;
         let share = self.cfg.log_files.purge_bytes / 2 / groups;
@@ -429,7 +439,8 @@ impl HostShared {
     fn look(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
         let mut sum = 0;
-        // Stagger periodic checkpoints across their interval. Running them all at once would delay signals for seconds.
+        // Stagger periodic checkpoints across their interval. Running them all at once would delay
+        // signals for seconds.
         let looks = self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
         let mut turns = (groups.len() as u128).div_ceil(looks.max(1));
         let mut largest: Option<(u64, &Group)> = None;

@@ -28,7 +28,8 @@ impl GroupId {
         GroupId(u64::from(shard.0) + 1)
     }
 
-    /// The shard that this group replicates; `None` for the catalog and for numbers beyond the last possible shard.
+    /// The shard that this group replicates; `None` for the catalog and for numbers beyond the last
+    /// possible shard.
     pub fn shard(self) -> Option<ShardId> {
         self.0.checked_sub(1).and_then(|n| u16::try_from(n).ok()).map(ShardId)
     }
@@ -44,10 +45,11 @@ impl fmt::Display for GroupId {
     }
 }
 
-/// A place in the log of one group. Two positions of one group are the same entry exactly when they are equal.
+/// A place in the log of one group. Two positions of one group are the same entry exactly when they
+/// are equal.
 ///
-/// Ordered by (term, node, index), which for committed entries of one group is the order of the log.
-/// The very first entry of a group, its first membership, is at term 0, node 0, index 0.
+/// Ordered by (term, node, index), which for committed entries of one group is the order of the
+/// log. The very first entry of a group, its first membership, is at term 0, node 0, index 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// The term in which the entry was proposed.

@@ -1,6 +1,7 @@
 //! The layout: a versioned assignment of voters to shards, committed in the catalog.
 //!
-//! It is the intended placement, which can differ from a group's actual membership. This module is pure.
+//! It is the intended placement, which can differ from a group's actual membership. This module is
+//! pure.
 
 use crate::id::{NodeId, ShardId};
 use std::collections::BTreeSet;
@@ -29,8 +30,8 @@ pub enum LayoutError {
     Resized { found: usize, current: usize },
 }
 
-/// Each shard's voters, with the preferred owner first. The number of shards is always a power of two, and each has between
-/// one and [`MAX_VOTERS`] distinct voters.
+/// Each shard's voters, with the preferred owner first. The number of shards is always a power of
+/// two, and each has between one and [`MAX_VOTERS`] distinct voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Layout {
     version: u64,
@@ -64,9 +65,9 @@ impl Layout {
         Layout::new(1, vec![vec![node]; usize::from(shards)])
     }
 
-    /// Creates this layout's successor, which must have the next version and the same number of shards. All of a shard's
-    /// voters may change at once: the new ones catch up as learners and take over by joint consensus, so no committed entry
-    /// is lost.
+    /// Creates this layout's successor, which must have the next version and the same number of
+    /// shards. All of a shard's voters may change at once: the new ones catch up as learners and
+    /// take over by joint consensus, so no committed entry is lost.
     pub fn follow(&self, version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if version != self.version + 1 {
             return Err(LayoutError::Version { found: version, current: self.version });

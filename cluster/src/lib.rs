@@ -1,11 +1,11 @@
 //! Ordering and placement for a replicated, sharded state machine.
 //!
-//! [`ring`] and [`layout`] map keys to shards and shards to nodes. Each shard is a Raft [`Group`], and all of a node's
-//! groups share one log (see [`Host`]). Checkpoints make restarts fast. The caller supplies the [`Machine`] to
-//! replicate, so this crate is independent of journeys.
+//! [`ring`] and [`layout`] map keys to shards and shards to nodes. Each shard is a Raft [`Group`],
+//! and all of a node's groups share one log (see [`Host`]). Checkpoints make restarts fast. The
+//! caller supplies the [`Machine`] to replicate, so this crate is independent of journeys.
 //!
-//! Groups with several voters communicate over a [`transport`], and a replica that is too far behind receives a
-//! snapshot.
+//! Groups with several voters communicate over a [`transport`], and a replica that is too far
+//! behind receives a snapshot.
 
 pub mod background;
 pub mod blocking;

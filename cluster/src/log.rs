@@ -1,7 +1,7 @@
 //! The log: one store and one writer for all of a node's groups, with one fsync per batch.
 //!
-//! [`LogStore`] is raft-engine in production and a simulated disk in simulations. It deals only in bytes, groups and
-//! indexes.
+//! [`LogStore`] is raft-engine in production and a simulated disk in simulations. It deals only in
+//! bytes, groups and indexes.
 
 pub(crate) mod engine;
 pub(crate) mod group;
@@ -23,12 +23,13 @@ pub enum MetaKey {
     Committed = b'c',
     /// The last entry that was purged.
     Purged = b'p',
-    /// The first truncated index. Stored entries from there on are ignored until the next append clears this mark.
+    /// The first truncated index. Stored entries from there on are ignored until the next append
+    /// clears this mark.
     End = b'e',
     /// Set while the group is being deleted, to prevent it from being opened.
     Forgetting = b'f',
-    /// The last vote and log position of a replica that was deleted (its tombstone), or that has lost
-    /// entries. It survives [`Op::Clean`], and [`LogStore::groups`] ignores it.
+    /// The last vote and log position of a replica that was deleted (its tombstone), or that has
+    /// lost entries. It survives [`Op::Clean`], and [`LogStore::groups`] ignores it.
     Left = b'l',
 }
 
@@ -92,15 +93,15 @@ impl std::error::Error for StoreError {}
 pub trait LogStore: Send + Sync + 'static {
     /// Applies `ops` in order, atomically and durably.
     ///
-    /// Each write is synced before the next starts, so a crash can tear only the last record. A bad record followed by good
-    /// ones is therefore corruption.
+    /// Each write is synced before the next starts, so a crash can tear only the last record. A bad
+    /// record followed by good ones is therefore corruption.
     ///
     /// # Errors
     /// After any error the disk's contents are unknown, so the caller must never write again.
     fn write(&self, ops: &[Op]) -> Result<(), StoreError>;
 
-    /// Called after a write, just before its callers are notified. A simulated disk may lose a write in a
-    /// crash until then; a real one has nothing to do.
+    /// Called after a write, just before its callers are notified. A simulated disk may lose a
+    /// write in a crash until then; a real one has nothing to do.
     fn settle(&self) {}
 
     /// Reads a non-empty prefix of the entries `from..to`, up to about `max_bytes`.
@@ -123,13 +124,15 @@ pub trait LogStore: Send + Sync + 'static {
     /// Every group that has stored data other than a tombstone.
     fn groups(&self) -> Vec<GroupId>;
 
-    /// Deletes obsolete files, and returns the groups that need a checkpoint before more can be deleted.
+    /// Deletes obsolete files, and returns the groups that need a checkpoint before more can be
+    /// deleted.
     ///
     /// # Errors
     /// As for `write`.
     fn purge_expired(&self) -> Result<Vec<GroupId>, StoreError>;
 
-    /// Rewrites the files so that deleted entries no longer remain on disk. Must not run concurrently with `purge_expired`.
+    /// Rewrites the files so that deleted entries no longer remain on disk. Must not run
+    /// concurrently with `purge_expired`.
     ///
     /// # Errors
     /// As for `write`.

@@ -28,7 +28,8 @@ use tokio::time::Instant;
 
 /// The backoff after a failed append, which equals the heartbeat interval.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The approximate size limit of an append. openraft sends the remaining entries once it is acknowledged.
+/// The approximate size limit of an append. openraft sends the remaining entries once it is
+/// acknowledged.
 const APPEND_BYTES: usize = 1 << 20;
 
 /// The connections to the other members of one group.
@@ -40,8 +41,8 @@ pub(crate) struct Network {
     pub contact: SharedContact,
 }
 
-/// How long to wait for an append's response in total. openraft retries every second, but its retries wait for the original
-/// request.
+/// How long to wait for an append's response in total. openraft retries every second, but its
+/// retries wait for the original request.
 const APPENDED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The connection to one member of a group.
@@ -52,8 +53,8 @@ pub(crate) struct Peer {
     notices: CommitNotices,
 }
 
-/// An append in flight. openraft times out after a second and retries, so a large entry or a slow disk would cause endless
-/// resending. A retry therefore keeps waiting for the original response.
+/// An append in flight. openraft times out after a second and retries, so a large entry or a slow
+/// disk would cause endless resending. A retry therefore keeps waiting for the original response.
 struct Appending {
     vote: Vote,
     prev: Option<LogId>,
@@ -64,7 +65,8 @@ struct Appending {
 }
 
 impl Appending {
-    /// Whether this append carries a prefix of the entries in `rpc`, so that its response applies to both.
+    /// Whether this append carries a prefix of the entries in `rpc`, so that its response applies
+    /// to both.
     fn covers(&self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
         self.vote == rpc.vote
             && self.prev == rpc.prev_log_id
@@ -103,7 +105,8 @@ impl Peer {
         match asked {
             Ok(FrameBody::Refused(refused)) => Err(self.odd(refused.why)),
             Ok(answer) => Ok(answer),
-            // The peer may just be slow. Retry without backoff, since the timeout already limits the rate.
+            // The peer may just be slow. Retry without backoff, since the timeout already limits
+            // the rate.
             Err(error @ TransportError::Late { .. }) => {
                 Err(RPCError::Network(NetworkError::new(&error)))
             }
@@ -114,7 +117,8 @@ impl Peer {
 
 type PendingAnswer = BoxFuture<'static, Result<FrameBody, TransportError>>;
 
-/// Waits for an append's response, but returns early if a concurrent heartbeat reveals a higher vote.
+/// Waits for an append's response, but returns early if a concurrent heartbeat reveals a higher
+/// vote.
 async fn disputed(
     beat: Option<PendingAnswer>,
     answer: &mut PendingAnswer,
@@ -233,8 +237,8 @@ impl RaftNetwork<TypeConfig> for Peer {
                 let (mut contact, vote) = (self.network.contact.lock(), response.vote);
                 let is_rival = !vote.committed && vote.leader_id.node_id == self.target;
                 if response.vote_granted {
-                    // The voter restarts its election timer after saving its vote, so record the time of the response
-                    // instead of the request.
+                    // The voter restarts its election timer after saving its vote, so record the
+                    // time of the response instead of the request.
                     contact.confirm(self.target, Instant::now());
                 } else if is_rival && response.last_log_id < rpc.last_log_id {
                     contact.weaker_rival = Some(vote);

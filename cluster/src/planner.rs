@@ -1,10 +1,10 @@
 //! Plans the replica moves, and their order, that lead from the current layout to the desired one.
 //!
-//! Replicas stay where they are unless a node leaves, the zones require it or the load is uneven. The [ring](crate::ring)
-//! chooses the destination of those that move.
+//! Replicas stay where they are unless a node leaves, the zones require it or the load is uneven.
+//! The [ring](crate::ring) chooses the destination of those that move.
 //!
-//! The planner is pure: the same layout, nodes and policy give the same plan on every node. It does not track progress,
-//! so the caller requests a new plan when something changes.
+//! The planner is pure: the same layout, nodes and policy give the same plan on every node. It does
+//! not track progress, so the caller requests a new plan when something changes.
 
 mod level;
 mod order;
@@ -42,7 +42,8 @@ pub struct PlanNode {
 /// The requirements that a layout should meet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlacementPolicy {
-    /// Replicas per shard, from 1 to [`MAX_VOTERS`], limited by the number of eligible nodes. The default is 3.
+    /// Replicas per shard, from 1 to [`MAX_VOTERS`], limited by the number of eligible nodes. The
+    /// default is 3.
     pub replicas: usize,
 }
 
@@ -58,7 +59,8 @@ pub struct Move {
     pub shard: ShardId,
     pub add: Vec<NodeId>,
     pub remove: Vec<NodeId>,
-    /// The voters afterwards, the preferred owner first. With nothing to add or remove, only their order changes.
+    /// The voters afterwards, the preferred owner first. With nothing to add or remove, only their
+    /// order changes.
     pub voters: Vec<NodeId>,
 }
 
@@ -74,8 +76,8 @@ pub struct Stuck {
 pub struct Plan {
     /// The layout afterwards: the next version, or the current one when there is nothing to do.
     pub target: Layout,
-    /// One move for each shard that changes. Shards with missing replicas come first, and the order keeps the load even
-    /// throughout.
+    /// One move for each shard that changes. Shards with missing replicas come first, and the order
+    /// keeps the load even throughout.
     pub moves: Vec<Move>,
     /// The resulting replicas per shard. Lower than the policy's number if there are too few nodes.
     pub replicas: usize,
@@ -137,17 +139,19 @@ pub enum PlanError {
     Layout(LayoutError),
 }
 
-/// Plans the moves from `current` to a layout in which only active nodes hold replicas. As far as possible, each shard gets
-/// the requested number of replicas in different zones, and replicas and preferred owners are spread evenly.
+/// Plans the moves from `current` to a layout in which only active nodes hold replicas. As far as
+/// possible, each shard gets the requested number of replicas in different zones, and replicas and
+/// preferred owners are spread evenly.
 ///
-/// Each node's load ends up within 25% of the average, rounded outwards, or as close as zones and stuck shards allow. A
-/// layout within these bounds is left alone, and any other is evened out with few moves. Planning again from the result
-/// gives an empty plan.
+/// Each node's load ends up within 25% of the average, rounded outwards, or as close as zones and
+/// stuck shards allow. A layout within these bounds is left alone, and any other is evened out with
+/// few moves. Planning again from the result gives an empty plan.
 ///
 /// Each replica that moves takes O(shards × nodes) time.
 ///
 /// # Errors
-/// See [`PlanError`]. A shard that has lost its majority is not an error: see [`Plan::stuck`] and [`Plan::whole`].
+/// See [`PlanError`]. A shard that has lost its majority is not an error: see [`Plan::stuck`] and
+/// [`Plan::whole`].
 pub fn plan(
     current: &Layout,
     nodes: &[PlanNode],

@@ -17,7 +17,8 @@ pub struct Damage {
     /// The end of the file's valid records.
     pub offset: u64,
     pub what: String,
-    /// Whether truncating here leaves a usable log. If not, the data must come from a backup or from peers.
+    /// Whether truncating here leaves a usable log. If not, the data must come from a backup or
+    /// from peers.
     pub can_be_cut: bool,
 }
 
@@ -36,7 +37,8 @@ pub struct Loss {
 pub struct Report {
     /// Every file of the log, in order.
     pub files: Vec<FileScan>,
-    /// The first damage, if any. A torn final write does not count, because opening the log truncates it.
+    /// The first damage, if any. A torn final write does not count, because opening the log
+    /// truncates it.
     pub damage: Option<Damage>,
     /// Each group's loss if the log is truncated at the damage.
     pub losses: Vec<Loss>,
@@ -77,7 +79,8 @@ impl fmt::Display for Report {
     }
 }
 
-/// Scans the whole log in the data directory `dir` without changing it. Fails if the directory is in use.
+/// Scans the whole log in the data directory `dir` without changing it. Fails if the directory is
+/// in use.
 pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
     let log = dir.join("log");
     check_lock(&log)?;
@@ -182,7 +185,8 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     let append: Vec<&FileScan> =
         report.files.iter().filter(|f| f.row == FileQueue::Append).collect();
     let first = append.iter().position(|f| f.path == damage.file).unwrap_or(append.len());
-    // Work from newest to oldest and truncate last, so that the damage is still detected if the repair is interrupted.
+    // Work from newest to oldest and truncate last, so that the damage is still detected if the
+    // repair is interrupted.
     for (place, file) in append.iter().enumerate().skip(first).rev() {
         let aside = free_name(&file.path);
         if place == first && damage.offset > 0 {

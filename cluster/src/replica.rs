@@ -26,11 +26,12 @@ use tokio::time::Instant;
 const ENTRY_OVERHEAD: u64 = 32;
 /// The delay before a blocked replica retries a failed checkpoint.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// A checkpoint that takes longer than this is considered hung. sled's flush can block forever, and only a restart helps.
+/// A checkpoint that takes longer than this is considered hung. sled's flush can block forever, and
+/// only a restart helps.
 const HANGS_AFTER: Duration = Duration::from_secs(600);
 
-// A node's groups share one checkpoint store. One bad chunk causes the whole store to be set aside at the next start, and
-// every group is then rebuilt from its history.
+// A node's groups share one checkpoint store. One bad chunk causes the whole store to be set aside
+// at the next start, and every group is then rebuilt from its history.
 
 /// The sizes that trigger a checkpoint. At twice these sizes, the replica stops applying entries.
 #[derive(Debug, Clone, Copy)]
@@ -183,7 +184,8 @@ impl Replica {
         }
     }
 
-    /// Recovers the state from the checkpoint, falling back to the whole log and then to history. Blocks.
+    /// Recovers the state from the checkpoint, falling back to the whole log and then to history.
+    /// Blocks.
     pub(crate) fn load(&self, log: &GroupLog) -> Result<Opened, OpenError> {
         let damage = match self.load_checkpoint(log) {
             Ok(Some(at)) => {
@@ -199,7 +201,8 @@ impl Replica {
                 Some(fault.what)
             }
         };
-        // Keep the damaged checkpoint until a new base replaces it, in case the state cannot be rebuilt.
+        // Keep the damaged checkpoint until a new base replaces it, in case the state cannot be
+        // rebuilt.
         self.state.lock().full_next = damage.is_some();
         if log.is_whole() {
             let begun = self.guard(|machine| {
@@ -302,7 +305,8 @@ impl Replica {
         self.state.lock().applied
     }
 
-    /// Acquires the lock for receiving a snapshot, or returns `None` if one is already being received.
+    /// Acquires the lock for receiving a snapshot, or returns `None` if one is already being
+    /// received.
     pub(crate) fn try_receive(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
         self.one_snapshot.try_lock().ok()
     }
@@ -316,8 +320,9 @@ impl Replica {
     }
 
     fn begin_received_now(&self) -> Result<IncomingCheckpoint, CheckpointError> {
-        // Delete the chunks left by interrupted snapshots. The next checkpoint normally does this, but a joining replica
-        // writes none. Skip it during a checkpoint, whose chunks are not in a manifest yet.
+        // Delete the chunks left by interrupted snapshots. The next checkpoint normally does this,
+        // but a joining replica writes none. Skip it during a checkpoint, whose chunks are not in a
+        // manifest yet.
         if let Ok(_one) = self.one_checkpoint.try_lock()
             && let Ok(named) = checkpoint::manifest(&*self.store, self.group)
         {
@@ -361,8 +366,8 @@ impl Replica {
         self.broken.lock().clone()
     }
 
-    /// Whether a checkpoint is due, by size or because the state has changed and `every` has elapsed since the last
-    /// attempt.
+    /// Whether a checkpoint is due, by size or because the state has changed and `every` has
+    /// elapsed since the last attempt.
     pub(crate) fn is_due(&self, every: Duration) -> bool {
         let every = every.saturating_mul(self.machine.checkpoint_intervals());
         let waiting = self.machine.waiting_bytes();
@@ -389,14 +394,16 @@ impl Replica {
     fn is_over(&self) -> bool {
         let waiting = self.machine.waiting_bytes();
         let state = self.state.lock();
-        // If everything is already checkpointed, another checkpoint would free nothing and the wait would never end.
+        // If everything is already checkpointed, another checkpoint would free nothing and the wait
+        // would never end.
         let covered = state.applied == state.manifest.as_ref().and_then(Covering::log_id);
         !covered
             && (state.replay_bytes >= self.bounds.log_bytes.saturating_mul(2)
                 || waiting >= self.bounds.waiting_bytes.saturating_mul(2))
     }
 
-    /// Applies backpressure: at the hard limit, waits until a checkpoint completes or the group closes.
+    /// Applies backpressure: at the hard limit, waits until a checkpoint completes or the group
+    /// closes.
     async fn wait_for_room(&self) {
         if !self.live.load(Ordering::Acquire) || !self.is_over() {
             return;
@@ -406,7 +413,8 @@ impl Replica {
         let mut ending = self.ending();
         while self.is_over() {
             (self.ask)();
-            // A closing group makes no further attempts, and cannot be reopened or deleted until this wait has ended.
+            // A closing group makes no further attempts, and cannot be reopened or deleted until
+            // this wait has ended.
             tokio::select! {
                 biased;
                 _ = ending.wait_for(|ending| *ending) => break,

@@ -1,9 +1,10 @@
 //! Consistent hashing with virtual nodes, zones and bounded loads.
 //!
-//! A customer's hash selects a shard ([`shard_of`]), and the shard's position on the ring puts the nodes in order
-//! ([`Ring::order`]). A replica or an owner goes to the first of them that satisfies the zones (`Ring::candidates`) and
-//! the load bound (`first_fit`). The [planner](crate::planner) applies this rule to whatever must move in a layout, and
-//! [`Ring::propose`] applies it to an empty cluster. Both are pure.
+//! A customer's hash selects a shard ([`shard_of`]), and the shard's position on the ring puts the
+//! nodes in order ([`Ring::order`]). A replica or an owner goes to the first of them that satisfies
+//! the zones (`Ring::candidates`) and the load bound (`first_fit`). The [planner](crate::planner)
+//! applies this rule to whatever must move in a layout, and [`Ring::propose`] applies it to an
+//! empty cluster. Both are pure.
 
 use crate::id::{NodeId, ShardId};
 use crate::runtime::mix;
@@ -17,9 +18,11 @@ const TOLERANCE_PERCENT: usize = 25;
 
 /// The shard of a key's hash: its high bits, so that every shard can later be split in two.
 ///
-/// `shards` is a power of two, 1 to 32,768. (Any other number gives slices of almost equal size; 0 counts as 1.)
+/// `shards` is a power of two, 1 to 32,768. (Any other number gives slices of almost equal size; 0
+/// counts as 1.)
 pub fn shard_of(hash: u64, shards: u16) -> ShardId {
-    // Computes `hash * shards / 2^64`, which is the hash's high bits when `shards` is a power of two.
+    // Computes `hash * shards / 2^64`, which is the hash's high bits when `shards` is a power of
+    // two.
     ShardId(((u128::from(hash) * u128::from(shards.max(1))) >> 64) as u16)
 }
 
@@ -30,8 +33,8 @@ pub(crate) fn tolerated(total: usize, nodes: usize) -> RangeInclusive<usize> {
     least..=(total * (100 + TOLERANCE_PERCENT)).div_ceil(divisor)
 }
 
-/// Picks the first candidate that has room, or else the least loaded one. `candidates` are in ring order, which breaks
-/// ties.
+/// Picks the first candidate that has room, or else the least loaded one. `candidates` are in ring
+/// order, which breaks ties.
 pub(crate) fn first_fit(
     candidates: &[NodeId],
     has_room: impl Fn(NodeId) -> bool,
@@ -60,7 +63,8 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// A ring of these nodes, each with `virtual_nodes` points (0 counts as 1). A node named twice counts once.
+    /// A ring of these nodes, each with `virtual_nodes` points (0 counts as 1). A node named twice
+    /// counts once.
     pub fn new(nodes: &[RingNode], virtual_nodes: u32) -> Ring {
         let nodes: BTreeMap<NodeId, &str> = nodes.iter().map(|n| (n.id, &*n.zone)).collect();
         let mut points: Vec<(u64, NodeId)> = nodes
@@ -73,7 +77,8 @@ impl Ring {
         Ring { points, zones: nodes.into_iter().map(numbered).collect(), zone_count: names.len() }
     }
 
-    /// Every node once, clockwise from the shard's position. Adding or removing a node never reorders the others.
+    /// Every node once, clockwise from the shard's position. Adding or removing a node never
+    /// reorders the others.
     pub fn order(&self, shard: ShardId) -> Vec<NodeId> {
         let position = mix(!u64::from(shard.0));
         let start = self.points.partition_point(|(point, _)| *point < position);
@@ -95,7 +100,8 @@ impl Ring {
         nodes.iter().map(|node| self.zones[node]).collect()
     }
 
-    /// The nodes of `order` that may join `voters`: those in an unused zone, or any other once every zone is used.
+    /// The nodes of `order` that may join `voters`: those in an unused zone, or any other once
+    /// every zone is used.
     pub(crate) fn candidates(&self, order: &[NodeId], voters: &[NodeId]) -> Vec<NodeId> {
         let used = self.zones_of(voters);
         let may_join = |node: &NodeId| {
@@ -108,11 +114,11 @@ impl Ring {
         order.iter().copied().filter(may_join).collect()
     }
 
-    /// Places every shard from scratch, and returns its voters with the preferred owner first. Fewer nodes than
-    /// `replicas` give fewer voters.
+    /// Places every shard from scratch, and returns its voters with the preferred owner first.
+    /// Fewer nodes than `replicas` give fewer voters.
     ///
-    /// A node may take up to 25% more than the average load. This slack lets most shards use their first choices on the
-    /// ring, so adding or removing a node changes little of the result.
+    /// A node may take up to 25% more than the average load. This slack lets most shards use their
+    /// first choices on the ring, so adding or removing a node changes little of the result.
     pub fn propose(&self, shards: u16, replicas: usize) -> Vec<Vec<NodeId>> {
         let nodes = self.zones.len();
         let replicas = replicas.min(nodes);
@@ -244,7 +250,8 @@ mod tests {
                 .map(|(b, a)| a.iter().filter(|voter| !b.contains(voter)).count())
                 .sum();
             let share = usize::from(shards) * 3 / (count as usize + 1);
-            // The tighter load bound displaces a few extra replicas. Modulo hashing would move nearly all of them.
+            // The tighter load bound displaces a few extra replicas. Modulo hashing would move
+            // nearly all of them.
             prop_assert!(moved <= share * 5 / 2 + 8, "{moved} moved, the share is {share}");
         }
     }

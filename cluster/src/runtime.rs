@@ -18,15 +18,16 @@ thread_local! {
     static START: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Seeds this thread's random numbers, which makes Raft deterministic in a single-threaded simulation.
+/// Seeds this thread's random numbers, which makes Raft deterministic in a single-threaded
+/// simulation.
 ///
 /// Other threads are seeded by the operating system.
 pub fn seed_thread(seed: u64) {
     STATE.with(|state| state.set(Some(seed)));
 }
 
-/// Ticks are aligned to multiples of this. It is shorter than the tick interval, so that a node's groups do not all
-/// consider an election at the same moment.
+/// Ticks are aligned to multiples of this. It is shorter than the tick interval, so that a node's
+/// groups do not all consider an election at the same moment.
 const GRID: Duration = Duration::from_millis(50);
 
 /// Aligns this thread's ticks to `start`, for simulations in which each node has its own clock.
@@ -34,9 +35,9 @@ pub fn tick_from(start: Instant) {
     START.with(|own| own.set(Some(start)));
 }
 
-/// Rounds `deadline` to the nearest multiple of [`GRID`] so that a node's groups share one timer wake-up, since waking
-/// costs more than the work of a tick. Always rounding up would cause drift, because each tick is scheduled from the
-/// previous one.
+/// Rounds `deadline` to the nearest multiple of [`GRID`] so that a node's groups share one timer
+/// wake-up, since waking costs more than the work of a tick. Always rounding up would cause drift,
+/// because each tick is scheduled from the previous one.
 pub(crate) fn together(deadline: Instant) -> Instant {
     static PROCESS: OnceLock<Instant> = OnceLock::new();
     let start = START.with(Cell::get).unwrap_or_else(|| *PROCESS.get_or_init(Instant::now));
@@ -45,12 +46,12 @@ pub(crate) fn together(deadline: Instant) -> Instant {
     start + Duration::from_micros((after + grid / 2) / grid * grid)
 }
 
-/// Lengthens openraft's timeouts for appends and votes, which are recognised by their duration. Other timeouts are
-/// unchanged.
+/// Lengthens openraft's timeouts for appends and votes, which are recognised by their duration.
+/// Other timeouts are unchanged.
 ///
-/// openraft 0.9 gives an append one heartbeat interval and a vote one election timeout, and has no separate settings. Both wait
-/// for the other node's disk, so with slow syncs no read would be confirmed and no election won. In 0.9.25, these are its only
-/// timeouts below a second.
+/// openraft 0.9 gives an append one heartbeat interval and a vote one election timeout, and has no
+/// separate settings. Both wait for the other node's disk, so with slow syncs no read would be
+/// confirmed and no election won. In 0.9.25, these are its only timeouts below a second.
 pub(crate) fn patience(timeout: Duration) -> Duration {
     const APPEND: Duration = Duration::from_secs(1);
     const VOTE: Duration = Duration::from_secs(10);

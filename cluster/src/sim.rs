@@ -1,7 +1,7 @@
 //! Simulated disks, which lose or tear unsynced writes when they crash.
 //!
-//! Their behaviour is determined by a seed. This module also has a file system for the real log whose writes and syncs
-//! fail on demand.
+//! Their behaviour is determined by a seed. This module also has a file system for the real log
+//! whose writes and syncs fail on demand.
 
 mod checkpoints;
 mod disk;

@@ -1,7 +1,9 @@
-//! Transfers a snapshot to another node: first the history, then a checkpoint's chunks, and finally the installation.
+//! Transfers a snapshot to another node: first the history, then a checkpoint's chunks, and finally
+//! the installation.
 //!
-//! The receiver reports how much history it has, so a broken stream loses only history that was not yet durable. Chunks
-//! are always sent from the start. Each side holds only a few parts in memory, and only the machine interprets them.
+//! The receiver reports how much history it has, so a broken stream loses only history that was not
+//! yet durable. Chunks are always sent from the start. Each side holds only a few parts in memory,
+//! and only the machine interprets them.
 
 mod receive;
 mod send;

@@ -6,7 +6,8 @@ use crate::log::Op;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The upper bounds of the fsync histogram's buckets, in microseconds. An extra bucket counts slower writes.
+/// The upper bounds of the fsync histogram's buckets, in microseconds. An extra bucket counts
+/// slower writes.
 pub const SYNC_BUCKETS_US: [u64; 15] = [
     50, 100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 51_200, 102_400, 204_800, 409_600,
     1_000_000,
@@ -97,11 +98,13 @@ pub struct GroupFigures {
     pub checkpoints: u64,
     /// Why the last checkpoint failed, if it did.
     pub checkpoint_failed: Option<String>,
-    /// Bytes of entries applied since the last checkpoint started, which a restart would have to replay.
+    /// Bytes of entries applied since the last checkpoint started, which a restart would have to
+    /// replay.
     pub replay_bytes: u64,
     /// Bytes of history buffered until the next checkpoint.
     pub waiting_bytes: u64,
-    /// Whether the replica is blocked on a checkpoint, in which case no new work should be admitted.
+    /// Whether the replica is blocked on a checkpoint, in which case no new work should be
+    /// admitted.
     pub held_back: bool,
 }
 

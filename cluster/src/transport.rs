@@ -1,7 +1,7 @@
 //! The transport between nodes: requests and responses, and separate streams for snapshots.
 //!
-//! [`Transport`] is gRPC in production ([`peers`]) and a simulated network in simulations. The frames and snapshot
-//! parts that it carries are opaque to it.
+//! [`Transport`] is gRPC in production ([`peers`]) and a simulated network in simulations. The
+//! frames and snapshot parts that it carries are opaque to it.
 
 pub mod admission;
 mod detour;
@@ -66,8 +66,8 @@ pub trait Serve: Send + Sync + 'static {
         body: FrameBody,
     ) -> BoxFuture<'static, FrameBody>;
 
-    /// Receives a snapshot from node `from`, and reports progress on `answers`. `parts` ends early if the connection
-    /// breaks.
+    /// Receives a snapshot from node `from`, and reports progress on `answers`. `parts` ends early
+    /// if the connection breaks.
     fn take_snapshot(&self, from: NodeId, stream: SnapshotIn) -> BoxFuture<'static, ()>;
 }
 
@@ -91,7 +91,8 @@ pub struct SnapshotOut {
 
 /// The connections to the other nodes.
 ///
-/// Requests may be lost, delayed or reordered, and may be answered twice or never. Callers must tolerate this.
+/// Requests may be lost, delayed or reordered, and may be answered twice or never. Callers must
+/// tolerate this.
 pub trait Transport: Send + Sync + 'static {
     /// Starts passing incoming requests to `node`. The host calls this once.
     fn serve(&self, node: Weak<dyn Serve>);
@@ -128,7 +129,8 @@ pub struct TransportFigures {
     pub peers: Vec<PeerFigures>,
     /// Open connections from other nodes.
     pub incoming: usize,
-    /// Incoming streams that were rejected, for example for a wrong cluster, wrong protocol or missing greeting.
+    /// Incoming streams that were rejected, for example for a wrong cluster, wrong protocol or
+    /// missing greeting.
     pub strangers: u64,
     /// Unencrypted connections that were accepted although this node has certificates.
     pub plain_connections: u64,

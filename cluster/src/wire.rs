@@ -1,6 +1,7 @@
 //! Converts between openraft's messages and the frames that nodes exchange.
 //!
-//! Incoming frames are validated first, because openraft trusts its callers and panics on impossible input.
+//! Incoming frames are validated first, because openraft trusts its callers and panics on
+//! impossible input.
 
 use crate::format::{self, Cover, Covering};
 use crate::id::NodeId;
@@ -11,7 +12,8 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, V
 use sojourn_proto::cluster as proto;
 use sojourn_proto::cluster::append_answer::Outcome;
 
-/// No real cluster reaches this term. Higher ones are rejected because openraft increments terms without an overflow check.
+/// No real cluster reaches this term. Higher ones are rejected because openraft increments terms
+/// without an overflow check.
 const MAX_TERM: u64 = 1 << 60;
 /// The corresponding limit for log indexes.
 const MAX_INDEX: u64 = 1 << 60;
@@ -50,7 +52,8 @@ fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
     Ok(format::vote(record))
 }
 
-/// Decodes the sender's own vote, which must be committed for a leader and uncommitted for a candidate.
+/// Decodes the sender's own vote, which must be committed for a leader and uncommitted for a
+/// candidate.
 pub(crate) fn vote_of(
     from: NodeId,
     leads: bool,
@@ -98,7 +101,8 @@ pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> 
     Ok(at)
 }
 
-/// Encodes an append of up to about `limit` bytes. If some entries did not fit, also returns the last one that did.
+/// Encodes an append of up to about `limit` bytes. If some entries did not fit, also returns the
+/// last one that did.
 pub(crate) fn append(
     rpc: &AppendEntriesRequest<TypeConfig>,
     limit: usize,
@@ -169,7 +173,8 @@ pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody
     FrameBody::AppendAnswer(proto::AppendAnswer { outcome: outcome.into(), at, vote })
 }
 
-/// Decodes a follower's response, and checks that it is possible for an append of the entries after `prev` up to `last`.
+/// Decodes a follower's response, and checks that it is possible for an append of the entries after
+/// `prev` up to `last`.
 pub(crate) fn append_answer_from(
     frame: &proto::AppendAnswer,
     vote: &Vote,

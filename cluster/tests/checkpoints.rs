@@ -97,8 +97,8 @@ fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
         until("applying is held back", || group.figures().held_back).await;
         let applied = ledger.len();
         assert!(applied < 400, "all {applied} lines were applied");
-        // The checkpoint started at about 20,000 bytes, and applying stops 40,000 bytes later. Each entry is about 540
-        // bytes.
+        // The checkpoint started at about 20,000 bytes, and applying stops 40,000 bytes later. Each
+        // entry is about 540 bytes.
         assert!(applied * 540 < 100_000, "{applied} lines were applied beyond the bound");
         assert_eq!(say(&other, "the others go on").await, 1);
         *ledger.gate.0.lock() = false;
@@ -117,7 +117,8 @@ fn a_group_can_be_forgotten_while_applying_waits_for_its_checkpoint() {
             own_shard(HostConfig { checkpoint_log_bytes: 20_000, ..config(dir.path()) }).await;
         let id = GroupId(2);
         let leaving = own(&host, id).await;
-        // The host writes one checkpoint at a time, so that of `leaving` is still queued when the group closes.
+        // The host writes one checkpoint at a time, so that of `leaving` is still queued when the
+        // group closes.
         *ledger.gate.0.lock() = true;
         let stuck = slow.checkpoint_now();
         let proposals = tokio::spawn({
@@ -203,7 +204,8 @@ fn old_log_files_are_freed() {
         let group = own(&host, SHARD).await;
         say(&quiet, "once").await;
         for n in 0..20 {
-            // Write 2 MiB to a log limited to 256 KiB, which forces checkpoints of the groups that use old files.
+            // Write 2 MiB to a log limited to 256 KiB, which forces checkpoints of the groups that
+            // use old files.
             say_many(&group, n * 200, 200).await;
         }
         until("old files are freed", || {

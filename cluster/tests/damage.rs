@@ -164,7 +164,8 @@ fn a_missing_file_is_damage_too() {
     assert!(count > 20 && count < 200, "{count} lines are left");
 }
 
-/// Writes entries before and after a checkpoint, closes the host and corrupts the checkpoint. Returns the history.
+/// Writes entries before and after a checkpoint, closes the host and corrupts the checkpoint.
+/// Returns the history.
 fn fill_and_lose_checkpoint(dir: &Path, purge: bool) -> Arc<Mutex<History>> {
     let history = Arc::default();
     let ledger = Ledger::with_history(Arc::clone(&history));

@@ -1,4 +1,5 @@
-//! After a disk failure, the host reports it and stops acknowledging writes. Acknowledged entries survive a restart.
+//! After a disk failure, the host reports it and stops acknowledging writes. Acknowledged entries
+//! survive a restart.
 
 use crate::common::*;
 use bytes::Bytes;

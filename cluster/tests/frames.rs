@@ -1,4 +1,5 @@
-//! The bytes of one message of each kind that nodes exchange, kept forever in `fixtures/frames.txt`.
+//! The bytes of one message of each kind that nodes exchange, kept forever in
+//! `fixtures/frames.txt`.
 
 use prost::Message;
 use sojourn_cluster::transport::{FrameBody, SnapshotAnswer, SnapshotPart};

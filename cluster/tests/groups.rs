@@ -1,4 +1,5 @@
-//! Many groups on the same nodes share one stream for each pair and direction, and their owners are spread by rank.
+//! Many groups on the same nodes share one stream for each pair and direction, and their owners are
+//! spread by rank.
 
 use crate::common::{Ledger, machine, soon, until};
 use crate::harness::*;

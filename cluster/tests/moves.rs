@@ -27,7 +27,8 @@ async fn say_many(world: &World, what: &str, count: usize) {
         if proposed.iter().all(Result::is_ok) {
             return;
         }
-        // On a busy machine the leader may change. Once the replicas agree, retry the lines that are missing.
+        // On a busy machine the leader may change. Once the replicas agree, retry the lines that
+        // are missing.
         world.agree().await;
         let ledger = &world.node(owner).ledger;
         open.retain(|line| ledger.get(line).is_none());
@@ -224,7 +225,8 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
             world.start(id, Part::Voter(vec![4, 1, 2])).await;
         }
         world.say("first").await;
-        // Node 4 is about to be partitioned and must be a follower, because a partitioned leader would stay in its term.
+        // Node 4 is about to be partitioned and must be a follower, because a partitioned leader
+        // would stay in its term.
         if world.owner().await == 4 {
             world.node(4).group.transfer_to(1, soon()).await.expect("transferred");
         }
@@ -242,8 +244,8 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         drop(group);
         world.kill(1).await;
         world.kill(2).await;
-        // Node 4 starts no election without a majority, so raise its term by sending it a vote request from a fake
-        // candidate.
+        // Node 4 starts no election without a majority, so raise its term by sending it a vote
+        // request from a fake candidate.
         let candidate = PeerTransport::bind(peer_config(2)).await.expect("bound");
         candidate.set_address(4, Some(world.node(4).transport.local_addr().to_string()));
         let term = world.node(3).group.term() + 3;

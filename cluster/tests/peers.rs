@@ -297,7 +297,8 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
         // The history's completeness is checked once a second.
         until("it is known", || !node.group.campaigns()).await;
         world.kill(owner).await;
-        // With the owner gone, `heir` can win only if the replica with incomplete history votes for it.
+        // With the owner gone, `heir` can win only if the replica with incomplete history votes for
+        // it.
         assert_eq!(world.owner().await, heir);
         world.say("after").await;
         let node = world.node(gaps);
@@ -358,7 +359,8 @@ fn leadership_transfers_among_five_voters() {
     });
 }
 
-/// Voters can end up with the same election rank in the catalog's group, after nodes have been added and removed.
+/// Voters can end up with the same election rank in the catalog's group, after nodes have been
+/// added and removed.
 #[test]
 #[ignore = "slow"]
 fn leadership_transfers_among_five_voters_that_share_the_last_rank() {
@@ -382,7 +384,8 @@ async fn given_three_times(world: &mut World) {
     world.say("before").await;
     for round in 0..3 {
         let target = owner % 5 + 1;
-        // A transfer pauses heartbeats, so on a slow machine another voter may time out and win instead. Retry if so.
+        // A transfer pauses heartbeats, so on a slow machine another voter may time out and win
+        // instead. Retry if so.
         while owner != target {
             let group = &world.node(owner).group;
             match group.transfer_to(target, soon()).await {

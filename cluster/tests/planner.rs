@@ -154,7 +154,8 @@ proptest! {
             let made = planned(&layout, &all);
             check(&layout, &all, &made, zones == 1)?;
             if zones == 1 && made.stuck.is_empty() {
-                // At most one move per missing replica, and one per replica above a node's even share.
+                // At most one move per missing replica, and one per replica above a node's even
+                // share.
                 let held = kept(&layout, &all);
                 let each = usize::from(layout.shards()) * made.replicas;
                 let lacking = each.saturating_sub(held.values().sum());

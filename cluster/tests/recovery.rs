@@ -121,7 +121,8 @@ fn the_machine_closes_its_group_and_no_other() {
             Err(OpenError::Machine { why, .. }) => {
                 assert!(why.contains("an impossible entry"), "{why}")
             }
-            // The entry was not yet known to be committed. The new leader commits it, and applying it closes the group.
+            // The entry was not yet known to be committed. The new leader commits it, and applying
+            // it closes the group.
             Ok(group) => {
                 let mut role = group.role();
                 role.wait_for(|r| matches!(r, sojourn_cluster::Role::Closed { .. }))

@@ -60,7 +60,8 @@ async fn other_services_are_reached_by_node_and_by_address() {
     assert!(is_there(channel, 2).await.expect("answered"));
     // Raft traffic still works on the same port.
     until("it is reached", || one.transport.figures().peers[0].up).await;
-    // All calls share one connection, so the peer sees two in total: this one and the one for Raft traffic.
+    // All calls share one connection, so the peer sees two in total: this one and the one for Raft
+    // traffic.
     let calls = (0..100).map(|_| is_there(one.transport.channel(2).expect("known"), 2));
     for answer in futures::future::join_all(calls).await {
         assert!(answer.expect("answered"));

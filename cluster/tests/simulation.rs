@@ -1,5 +1,5 @@
-//! Crashes a host on simulated disks repeatedly, and checks that each acknowledged entry survives exactly once, at its
-//! original position. Runs are deterministic, and a failure reports its seed.
+//! Crashes a host on simulated disks repeatedly, and checks that each acknowledged entry survives
+//! exactly once, at its original position. Runs are deterministic, and a failure reports its seed.
 
 #[path = "../../chaos-tests/src/scale.rs"]
 mod scale;

@@ -104,7 +104,8 @@ fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
         let giver = giver(world).await;
         let (out, answer) = begun(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
-        // Simulate a slow disk on the receiver, so that all parts arrive before the first is stored.
+        // Simulate a slow disk on the receiver, so that all parts arrive before the first is
+        // stored.
         let chronicle = world.node(1).keeper.chronicle.clone();
         let (locked, wait) = std::sync::mpsc::channel();
         let (go, stopped) = std::sync::mpsc::channel::<()>();

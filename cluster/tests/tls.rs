@@ -86,7 +86,8 @@ impl Node {
         self.transport.local_addr().to_string()
     }
 
-    /// Waits until this node reports its only peer as unreachable, with a reason that contains `words`.
+    /// Waits until this node reports its only peer as unreachable, with a reason that contains
+    /// `words`.
     async fn cannot_reach(&self, words: &str) {
         let deadline = crate::common::soon();
         let mut reasons = std::collections::BTreeSet::new();
@@ -236,7 +237,8 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     two.transport.set_address(1, Some(one.address()));
     two.reaches().await;
     let figures = |node: &Node| node.transport.figures().tls.expect("with TLS");
-    // Install a certificate that does not match the key. A failed handshake triggers an immediate reload.
+    // Install a certificate that does not match the key. A failed handshake triggers an immediate
+    // reload.
     let cert = here.path().join("cert.pem");
     let good = std::fs::read(&cert).expect("read");
     std::fs::copy(there.path().join("cert.pem"), &cert).expect("written");

@@ -1,4 +1,5 @@
-//! Multi-node tests. They have their own binary, because competing with other tests for the CPU would trigger elections.
+//! Multi-node tests. They have their own binary, because competing with other tests for the CPU
+//! would trigger elections.
 
 mod common;
 mod groups;

@@ -1,10 +1,10 @@
 //! Builds the console with Node and npm, in the target directory, and embeds its files.
 //!
-//! `SOJOURN_CONSOLE=off` leaves the console out, and `require` makes a failed build an error. By default, a failure prints
-//! a warning and the program is built without the console.
+//! `SOJOURN_CONSOLE=off` leaves the console out, and `require` makes a failed build an error. By
+//! default, a failure prints a warning and the program is built without the console.
 //!
-//! A packaged crate cannot read outside its own directory, so `examples` and `embed/descriptors.bin` are symbolic links,
-//! which `cargo package` replaces with copies.
+//! A packaged crate cannot read outside its own directory, so `examples` and
+//! `embed/descriptors.bin` are symbolic links, which `cargo package` replaces with copies.
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -56,7 +56,8 @@ pub(crate) fn code(wanted: &str, here: &Path, out: &Path) -> String {
         Err(why) => {
             if wanted != "off" {
                 println!("cargo::warning=built without the web console: {why}");
-                // Watching a file that never exists makes the next build try again, in case Node has been installed.
+                // Watching a file that never exists makes the next build try again, in case Node
+                // has been installed.
                 println!("cargo::rerun-if-changed={}", out.join("never").display());
             }
             (String::new(), Some(why))
@@ -66,12 +67,14 @@ pub(crate) fn code(wanted: &str, here: &Path, out: &Path) -> String {
 }
 
 /// Returns the console's build directory, which all builds of a profile share. `out` is
-/// `PROFILE/build/sojourn-console-HASH/out`, and the hash differs between `cargo build -p` and a workspace build.
+/// `PROFILE/build/sojourn-console-HASH/out`, and the hash differs between `cargo build -p` and a
+/// workspace build.
 fn folder(out: &Path) -> PathBuf {
     out.ancestors().nth(3).unwrap_or(out).join("console")
 }
 
-/// Copies the sources to `work`, builds them if they have changed, and returns the output directory.
+/// Copies the sources to `work`, builds them if they have changed, and returns the output
+/// directory.
 fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
     let text = |e: std::io::Error| e.to_string();
     for source in FOLDERS {
@@ -121,7 +124,8 @@ fn sum(name: &str, content: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// Copies a file or directory without its tests, tells Cargo to watch each file, and returns their combined hash.
+/// Copies a file or directory without its tests, tells Cargo to watch each file, and returns their
+/// combined hash.
 fn copy(from: &Path, path: &Path, to: &Path) -> std::io::Result<u64> {
     let name = path.to_string_lossy();
     if path == Path::new(MADE) || name.contains(".test.ts") {

@@ -20,7 +20,8 @@ impl File {
 
 include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
-/// The file of a path; none where there is none, or where this program was built without the console.
+/// The file of a path; none where there is none, or where this program was built without the
+/// console.
 pub fn file(path: &str) -> Option<&'static File> {
     FILES.iter().find(|file| file.path == path)
 }

@@ -1,5 +1,5 @@
-//! Who may do what: permissions, profiles, principals and their credentials. The catalog replicates this state, and
-//! each node authorises requests from its own copy.
+//! Who may do what: permissions, profiles, principals and their credentials. The catalog replicates
+//! this state, and each node authorises requests from its own copy.
 
 pub mod jws;
 pub mod pasted_keys;

@@ -1,11 +1,12 @@
-//! A shard owner's side effects: firing timers, running actions and releasing held inputs. Each result comes back as an
-//! input, through the same actor as a signal.
+//! A shard owner's side effects: firing timers, running actions and releasing held inputs. Each
+//! result comes back as an input, through the same actor as a signal.
 //!
-//! An action passes through the [`scheduler`] (ordered by `due_queue`), the [`attempt_queue`] (concurrency per shard and
-//! endpoint) and the [`endpoint_limiter`] (node-wide [`priority`], concurrency, rate and [`breaker`]). [`attempt`] then
-//! dispatches on its kind: `webhook` (with a [`signature`] and [`backoff`]), `record`, [`email`], [`signal`] or `log`.
-//! Messages to customers pass the [`gate`] just before they are sent. Calls and tasks wait on the [`work_board`] for workers
-//! and people.
+//! An action passes through the [`scheduler`] (ordered by `due_queue`), the [`attempt_queue`]
+//! (concurrency per shard and endpoint) and the [`endpoint_limiter`] (node-wide [`priority`],
+//! concurrency, rate and [`breaker`]). [`attempt`] then dispatches on its kind: `webhook` (with a
+//! [`signature`] and [`backoff`]), `record`, [`email`], [`signal`] or `log`. Messages to customers
+//! pass the [`gate`] just before they are sent. Calls and tasks wait on the [`work_board`] for
+//! workers and people.
 
 pub mod attempt;
 pub mod attempt_queue;

@@ -1,5 +1,6 @@
-//! Makes decisions on a shard's owner. The supervision tree is [`node`] → [`shard`] → [`execution`]. The
-//! [`decision_loop`] takes each request to its customer, which asks the actors of the affected executions.
+//! Makes decisions on a shard's owner. The supervision tree is [`node`] → [`shard`] →
+//! [`execution`]. The [`decision_loop`] takes each request to its customer, which asks the actors
+//! of the affected executions.
 
 pub mod active_customers;
 mod arrivals;

@@ -1,8 +1,9 @@
-//! Reads audiences on a shard's owner: counts, members, and customers' memberships under the current definitions.
+//! Reads audiences on a shard's owner: counts, members, and customers' memberships under the
+//! current definitions.
 //!
-//! The rules are in [`sojourn_journey::customers::audience`]. `actors::customer` decides the changes,
-//! [`crate::shard::audiences`] counts them, and `owner` re-evaluates records when a definition
-//! changes or time affects their memberships.
+//! The rules are in [`sojourn_journey::customers::audience`]. `actors::customer` decides the
+//! changes, [`crate::shard::audiences`] counts them, and `owner` re-evaluates records when a
+//! definition changes or time affects their memberships.
 
 use crate::past::Reading;
 use crate::shard::context::ShardContext;
@@ -44,8 +45,8 @@ pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
     }
 }
 
-/// Visits a workspace's customers, including evicted ones, in up to `buckets` buckets from the hash `from` on. Returns the
-/// hash at which to continue, or `None` at the end of the shard. Blocks.
+/// Visits a workspace's customers, including evicted ones, in up to `buckets` buckets from the hash
+/// `from` on. Returns the hash at which to continue, or `None` at the end of the shard. Blocks.
 ///
 /// # Errors
 /// A record cannot be read, or `visit` fails.
@@ -115,7 +116,8 @@ pub fn caught_up(
     Ok(customer)
 }
 
-/// Reads a committed record's history into `fill`, which collects the signals that audiences need. Blocks.
+/// Reads a committed record's history into `fill`, which collects the signals that audiences need.
+/// Blocks.
 ///
 /// # Errors
 /// The customer's history cannot be read.

@@ -1,8 +1,9 @@
-//! The audit trail. The catalog and each shard keep a hash chain of rows, and a row travels in the same log entry as the change
-//! that it describes.
+//! The audit trail. The catalog and each shard keep a hash chain of rows, and a row travels in the
+//! same log entry as the change that it describes.
 //!
-//! The API runs each handler [`within`] an [`Operation`]. Every change that the handler proposes is attributed to that
-//! operation automatically, so handlers contain no audit code. `docs/decisions/0014-audit-trail.md` explains the design.
+//! The API runs each handler [`within`] an [`Operation`]. Every change that the handler proposes is
+//! attributed to that operation automatically, so handlers contain no audit code.
+//! `docs/decisions/0014-audit-trail.md` explains the design.
 
 mod access;
 pub(crate) mod catalog;
@@ -22,7 +23,8 @@ use std::sync::Arc;
 pub const KEEP_DAYS: u32 = 400;
 /// The outcome of an operation that was carried out.
 pub const OK: &str = "ok";
-/// The object type of people. Rows store their IDs, and their names are looked up when a row is read.
+/// The object type of people. Rows store their IDs, and their names are looked up when a row is
+/// read.
 pub const USER: &str = "user";
 /// The most bytes in a row's object or detail.
 const TEXT_BYTES: usize = 512;
@@ -59,7 +61,8 @@ pub fn current() -> Option<Arc<Operation>> {
     CURRENT.try_with(Clone::clone).ok().flatten()
 }
 
-/// Identifies a customer without revealing the identifier. It cannot be computed without the cluster's key.
+/// Identifies a customer without revealing the identifier. It cannot be computed without the
+/// cluster's key.
 pub fn pseudonym(key: &[u8], workspace: &str, customer: &Identifier) -> [u8; 16] {
     let words = ["customer pseudonym", workspace, customer.name.as_str(), customer.value.as_str()];
     let mac = keyed(key, &words);
@@ -71,8 +74,8 @@ pub fn pseudonym_text(key: Option<&[u8]>, workspace: &str, customer: &Identifier
     key.map(|key| hex::encode(pseudonym(key, workspace, customer))).unwrap_or_default()
 }
 
-/// Sets a row's time, expiry and defaults, and truncates its texts, before it is proposed. All rows from the same day expire
-/// together.
+/// Sets a row's time, expiry and defaults, and truncates its texts, before it is proposed. All rows
+/// from the same day expire together.
 pub(crate) fn stamp(row: &mut AuditRow, at: i64, history: &Store) {
     row.at = at;
     row.expires = (at / DAY_MICROS + 1 + i64::from(history.audit_keep_days())) * DAY_MICROS;

@@ -1,6 +1,7 @@
 //! Converts shards and the catalog to backup pages ([`export`]) and back ([`import`]).
 //!
-//! [`consent`] and [`stops`] apply later opt-outs, pauses and revocations to a restore; see `docs/decisions/0022-consent-log.md`.
+//! [`consent`] and [`stops`] apply later opt-outs, pauses and revocations to a restore; see
+//! `docs/decisions/0022-consent-log.md`.
 
 pub mod consent;
 pub mod export;

@@ -1,11 +1,12 @@
-//! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are compiled in only with the
-//! `put-back` feature. Debug builds also have points at which tests can cause a panic.
+//! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are
+//! compiled in only with the `put-back` feature. Debug builds also have points at which tests can
+//! cause a panic.
 
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-/// In a debug build, panics if the directory `SOJOURN_CHAOS_PANICS` has the file `name`. It also panics for `name.once`,
-/// which it deletes.
+/// In a debug build, panics if the directory `SOJOURN_CHAOS_PANICS` has the file `name`. It also
+/// panics for `name.once`, which it deletes.
 #[inline]
 pub(crate) fn panic_point(name: impl std::fmt::Display) {
     static DIR: LazyLock<Option<PathBuf>> =
@@ -21,8 +22,8 @@ pub(crate) fn panic_point(name: impl std::fmt::Display) {
 /// A bug that a simulation can enable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// A decision names the number of its predecessors instead of the last one's ID, and a waking customer does not wait for
-    /// its earlier decisions.
+    /// A decision names the number of its predecessors instead of the last one's ID, and a waking
+    /// customer does not wait for its earlier decisions.
     SequenceNumber,
     /// A replica that receives a shard's history drops the receipt index.
     ForgottenReceipts,
@@ -54,7 +55,8 @@ mod there {
     use std::sync::atomic::{AtomicU8, Ordering};
 
     static BUG: AtomicU8 = AtomicU8::new(0);
-    /// The sequence number that each decision's owner would have given it. All simulated nodes share one process.
+    /// The sequence number that each decision's owner would have given it. All simulated nodes
+    /// share one process.
     static NUMBERS: Mutex<BTreeMap<DecisionId, u64>> = Mutex::new(BTreeMap::new());
 
     /// Enables a bug for the whole process.

@@ -1,5 +1,5 @@
-//! The catalog: definitions, versions, endpoints, nodes and the layout. It is one Raft group with a replica on every
-//! node, and is read locally.
+//! The catalog: definitions, versions, endpoints, nodes and the layout. It is one Raft group with a
+//! replica on every node, and is read locally.
 
 pub mod address;
 pub mod alerts;

@@ -80,8 +80,8 @@ impl Clocks {
         Reading { system, steady }
     }
 
-    /// Adds time spent suspended to the steady clock, using Linux's uptime, because `Instant` stops during sleep. Without
-    /// the uptime, sleep looks like a clock jump.
+    /// Adds time spent suspended to the steady clock, using Linux's uptime, because `Instant` stops
+    /// during sleep. Without the uptime, sleep looks like a clock jump.
     fn count_sleep(&self) {
         let text = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
         let seconds = text.split(' ').next().and_then(|word| word.parse().ok());
@@ -123,7 +123,8 @@ pub fn confirmed() -> Option<Time> {
     (setting.is_confirmed && setting.lapsed(now).is_none()).then(|| now.time(setting.offset))
 }
 
-/// Whether a recorded time is still to come, which means that a wrong clock recorded it. Nothing should wait for such a time.
+/// Whether a recorded time is still to come, which means that a wrong clock recorded it. Nothing
+/// should wait for such a time.
 pub fn is_future(recorded: i64) -> bool {
     Clock::Wall.is_future(Time(recorded))
 }
@@ -185,7 +186,8 @@ impl Clock {
         }
     }
 
-    /// Whether the clock is stopped until its next comparison with peers, as happens after a cluster's node wakes from sleep.
+    /// Whether the clock is stopped until its next comparison with peers, as happens after a
+    /// cluster's node wakes from sleep.
     pub fn has_lapsed(&self) -> bool {
         let setting = setting();
         matches!(self, Clock::Wall)

@@ -1,10 +1,11 @@
 //! Erases customers. `docs/decisions/0015-erasure.md` explains the design.
 //!
-//! One decision replaces a record with a [`tombstone`]. That decision names the record by its [`RecordId`] and is stored
-//! in history like any other, so lagging replicas and backups learn of it. Each replica deletes the history before it.
-//! [`matcher`] decides which records and other data are the person's, [`inspect`] follows their links, and [`addresses`]
-//! finds where their messages went. [`mentions`] removes the customer from other customers' conflicts, and [`offline`]
-//! erases them from a restore.
+//! One decision replaces a record with a [`tombstone`]. That decision names the record by its
+//! [`RecordId`] and is stored in history like any other, so lagging replicas and backups learn of
+//! it. Each replica deletes the history before it. [`matcher`] decides which records and other data
+//! are the person's, [`inspect`] follows their links, and [`addresses`] finds where their messages
+//! went. [`mentions`] removes the customer from other customers' conflicts, and [`offline`] erases
+//! them from a restore.
 
 pub mod addresses;
 mod fields;

@@ -1,10 +1,12 @@
 //! Reads one shard's part of an event stream.
 //!
-//! While a workspace has a stream, the owner marks each decision that [`is_relevant`]. History keeps an index of the marked
-//! decisions, so a read costs the same however many customers there are. The events themselves are derived from the
-//! customers' records, and so are erased and expire with them.
+//! While a workspace has a stream, the owner marks each decision that [`is_relevant`]. History
+//! keeps an index of the marked decisions, so a read costs the same however many customers there
+//! are. The events themselves are derived from the customers' records, and so are erased and expire
+//! with them.
 //!
-//! `node/insight/src/event_streams` orders the events across merges, posts them and keeps the cursor in the catalog.
+//! `node/insight/src/event_streams` orders the events across merges, posts them and keeps the
+//! cursor in the catalog.
 
 mod events;
 pub(crate) mod messages;
@@ -25,7 +27,8 @@ use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// The message events within the log indexes of one page. Each customer's history is replayed at most once for them.
+/// The message events within the log indexes of one page. Each customer's history is replayed at
+/// most once for them.
 struct PageMessages {
     indexes: RangeInclusive<u64>,
     replayed: BTreeSet<u64>,

@@ -1,8 +1,9 @@
 //! Deletes history that is older than a workspace's retention period, even for active customers.
 //!
-//! The shard's owner finds the records that are due, and each customer decides a [`plan`]. That decision carries the whole
-//! record, because the decisions that led to it are about to be deleted. Every replica then trims its own history.
-//! `docs/decisions/0005-customers-that-leave.md` explains the design.
+//! The shard's owner finds the records that are due, and each customer decides a [`plan`]. That
+//! decision carries the whole record, because the decisions that led to it are about to be deleted.
+//! Every replica then trims its own history. `docs/decisions/0005-customers-that-leave.md` explains
+//! the design.
 
 mod trim;
 
@@ -28,7 +29,8 @@ use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::BTreeSet;
 
-/// How long history is kept under a setting of `days`: at least as long as duplicates, caps and event streams need it.
+/// How long history is kept under a setting of `days`: at least as long as duplicates, caps and
+/// event streams need it.
 pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
     let has_streams = context.view().workspace_or_empty(workspace).has_streams;
     let needed = [
@@ -39,16 +41,16 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
     needed.into_iter().flatten().fold(Span::from_seconds(i64::from(days) * 86_400), Span::max)
 }
 
-/// A workspace's retention period for history, and the time before which history has expired. `None` if it has no period, or
-/// the node's time is unconfirmed.
+/// A workspace's retention period for history, and the time before which history has expired.
+/// `None` if it has no period, or the node's time is unconfirmed.
 pub(crate) fn cutoff(context: &ShardContext, workspace: &str) -> Option<(Span, Time)> {
     let days = context.view().workspace(workspace)?.history_days?;
     let period = period(context, workspace, days);
     Some((period, context.env.clock.confirmed()?.plus(Span(-period.0))))
 }
 
-/// Finds where a record's expired history ends: the log index just after its last decision before `cutoff`. Returns `None`
-/// if no further decision has expired since the previous expiry. Blocks.
+/// Finds where a record's expired history ends: the log index just after its last decision before
+/// `cutoff`. Returns `None` if no further decision has expired since the previous expiry. Blocks.
 pub(crate) fn boundary(
     context: &ShardContext,
     hash: u64,
@@ -61,7 +63,8 @@ pub(crate) fn boundary(
         if at < cutoff && !stored.expires_by_age() {
             found = Some(stored.index + 1);
         }
-        // Continue past a decision that a wrong clock dated in the future, so that it cannot stop later decisions from expiring.
+        // Continue past a decision that a wrong clock dated in the future, so that it cannot stop
+        // later decisions from expiring.
         Ok(at < cutoff || context.env.clock.is_future(at))
     })?;
     Ok(found)
@@ -77,7 +80,8 @@ pub struct Plan {
     pub executions: u64,
 }
 
-/// Plans the expiry of what a committed record stored before `cutoff`; `None` if nothing would change. Blocks.
+/// Plans the expiry of what a committed record stored before `cutoff`; `None` if nothing would
+/// change. Blocks.
 ///
 /// An execution keeps its timeline if it is active, has unfinished actions or has an event after
 /// the cutoff. An execution that has moved to another record keeps its timeline until it is listed

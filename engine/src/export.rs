@@ -1,7 +1,8 @@
 //! Derives the rows of exports from one shard's history.
 //!
-//! An export covers a window of the shard's log. Each customer's decisions are replayed up to the end of that window, so a
-//! row does not depend on when it is read, on which replica, or on whether the customer is in memory.
+//! An export covers a window of the shard's log. Each customer's decisions are replayed up to the
+//! end of that window, so a row does not depend on when it is read, on which replica, or on whether
+//! the customer is in memory.
 //!
 //! The client keeps the cursor, and `formats/src/write` has the file formats.
 
@@ -163,8 +164,8 @@ impl Page<'_> {
     /// range.
     fn has_news(&self, replica: &impl Replica, hash: u64, slot: &Slot) -> Result<bool, ReadError> {
         let workspace = &self.request.workspace;
-        // Only a full export unpacks the customer. An incremental export checks history instead, where most customers have
-        // no new records to read.
+        // Only a full export unpacks the customer. An incremental export checks history instead,
+        // where most customers have no new records to read.
         let bucket = match self.window.after {
             0 => slot.open()?,
             _ => None,

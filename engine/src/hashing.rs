@@ -1,4 +1,5 @@
-//! Fast hash tables for the hot path of signal processing, where the standard hasher would cost more than the lookup.
+//! Fast hash tables for the hot path of signal processing, where the standard hasher would cost
+//! more than the lookup.
 
 use foldhash::fast::RandomState;
 

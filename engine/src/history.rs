@@ -1,5 +1,5 @@
-//! The history store: each customer's decision records, the receipt index, ended executions, evicted customers and
-//! recent unmatched signals. History is kept until retention deletes it.
+//! The history store: each customer's decision records, the receipt index, ended executions,
+//! evicted customers and recent unmatched signals. History is kept until retention deletes it.
 //!
 //! The store is written only at checkpoints. Newer history is already durable in the log, so it is
 //! buffered in memory ([`waiting`]), and reads combine both sources. A shard's *mark* is the log

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use tokio::sync::watch;
 
-/// The cluster's feature level: the one stored in the catalog, or a higher one that this node knows the cluster has
-/// reached. It never falls. Clones share their state.
+/// The cluster's feature level: the one stored in the catalog, or a higher one that this node knows
+/// the cluster has reached. It never falls. Clones share their state.
 #[derive(Clone)]
 pub struct ClusterLevel {
     catalog: watch::Receiver<Arc<ClusterState>>,

@@ -1,9 +1,9 @@
 //! A node without its network API: it makes and applies decisions, stores them and runs actions.
 //!
-//! [`actors`] decide each [`request`], [`shard`] holds the replicated state, and [`actions`] performs side effects.
-//! [`owner`] connects the three. [`history`] stores past decisions, [`catalog`] stores journeys and cluster state, and
-//! [`convert`] translates between protobuf types and those of the rules. The `sojourn-node` crate builds the server
-//! around this one.
+//! [`actors`] decide each [`request`], [`shard`] holds the replicated state, and [`actions`]
+//! performs side effects. [`owner`] connects the three. [`history`] stores past decisions,
+//! [`catalog`] stores journeys and cluster state, and [`convert`] translates between protobuf types
+//! and those of the rules. The `sojourn-node` crate builds the server around this one.
 
 pub mod access;
 pub mod actions;

@@ -1,5 +1,5 @@
-//! The engine's limits. Reaching one returns an error instead of blocking. The language's limits are in
-//! `sojourn_journey::limits`.
+//! The engine's limits. Reaching one returns an error instead of blocking. The language's limits
+//! are in `sojourn_journey::limits`.
 
 use sojourn_journey::data::time::Span;
 use std::time::Duration;
@@ -26,7 +26,8 @@ pub const DECISION_BYTES: usize = 8 << 20;
 pub const WEBHOOK_ANSWER_BYTES: usize = 64 << 10;
 /// The maximum size of a response that decides an action's success or result.
 pub const RESPONSE_BYTES: usize = 1 << 20;
-/// A shard rejects signals while it has more than this many bytes of history waiting for a checkpoint.
+/// A shard rejects signals while it has more than this many bytes of history waiting for a
+/// checkpoint.
 pub const HISTORY_WAITING_MAX: u64 = 128 << 20;
 /// How long unmatched signals are listed.
 pub const UNMATCHED_DAYS: u32 = 30;
@@ -42,7 +43,8 @@ pub const LEAVING: usize = 64;
 pub const TRACE_EVENTS: usize = 4_096;
 /// The maximum number of distinct signal types in a shard's traces.
 pub const TRACE_TYPES: usize = 4_096;
-/// A trace shorter than this is known to be complete, because a full trace drops only an eighth of its signals.
+/// A trace shorter than this is known to be complete, because a full trace drops only an eighth of
+/// its signals.
 pub const WHOLE_TRACE: usize = TRACE_EVENTS - TRACE_EVENTS / 8;
 /// The longest value of a property that reports show in full.
 pub const PROPERTY_BYTES: usize = 1_024;
@@ -59,10 +61,11 @@ pub const JOURNAL_CHANGES: usize = 1 << 18;
 pub const JOURNAL_IDLE: Duration = Duration::from_secs(26 * 3_600);
 /// How long a backup may pause a shard's merges.
 pub const MERGE_PAUSE: Duration = Duration::from_secs(10);
-/// The most executions in one batch, and the most results that are kept of all finished batches together.
+/// The most executions in one batch, and the most results that are kept of all finished batches
+/// together.
 pub const BATCH_EXECUTIONS: u64 = 1_000_000;
-/// The maximum size of all batch lists of one shard, which share a chunk of its checkpoint: 2 million executions, or 6.4
-/// million members.
+/// The maximum size of all batch lists of one shard, which share a chunk of its checkpoint: 2
+/// million executions, or 6.4 million members.
 pub const BATCH_SHARD_BYTES: usize = 58_000_000;
 /// How many finished batches are kept for each workspace.
 pub const BATCHES_KEPT: usize = 100;

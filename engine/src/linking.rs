@@ -1,9 +1,10 @@
 //! Merges customers across shards, so that one person with several identifiers is one customer.
 //!
-//! The [`record`] at an identifier's hash is a customer, frozen, or a pointer to another record. Merging A into B takes
-//! three decisions: A freezes, B adopts A's state, and A finishes by becoming a pointer. The customer decides these
-//! steps. A's scheduler drives the last two ([`owed`]), so any owner of A completes a merge. The node that receives a
-//! signal follows pointers and starts merges ([`route`]), with a shortcut for identifiers that have no record
+//! The [`record`] at an identifier's hash is a customer, frozen, or a pointer to another record.
+//! Merging A into B takes three decisions: A freezes, B adopts A's state, and A finishes by
+//! becoming a pointer. The customer decides these steps. A's scheduler drives the last two
+//! ([`owed`]), so any owner of A completes a merge. The node that receives a signal follows
+//! pointers and starts merges ([`route`]), with a shortcut for identifiers that have no record
 //! ([`claim`]). `docs/decisions/0012-linking.md` explains the design.
 
 pub mod audit;
@@ -36,8 +37,8 @@ pub trait Records: Send + Sync {
     /// Sends an input to exactly this record and waits for the reply, at most until `until`.
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply>;
 
-    /// Reads a page of the timeline of `request.record`, which is empty if that record does not exist. Returns `None` if it
-    /// cannot be read now.
+    /// Reads a page of the timeline of `request.record`, which is empty if that record does not
+    /// exist. Returns `None` if it cannot be read now.
     fn timeline(&self, _request: TimelineRequest) -> BoxFuture<'_, Option<TimelineResponse>> {
         Box::pin(async { None })
     }
@@ -55,7 +56,8 @@ pub struct Routing {
     pub claim: Option<claim::Claim>,
 }
 
-/// A record's answer to a step, or its reason for not deciding a signal. Clients never see these answers.
+/// A record's answer to a step, or its reason for not deciding a signal. Clients never see these
+/// answers.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
     /// The record is frozen, or is not ready for another reason. Ask again later.
@@ -68,8 +70,8 @@ pub enum Answer {
     Pointer(Identifier),
     /// The record is a customer. An identifier without a record is an empty customer at revision 0.
     Customer(route::Resolved),
-    /// The customer does not own all of the signal's identifiers. If the customer's state is included, the router may claim
-    /// the missing identifiers.
+    /// The customer does not own all of the signal's identifiers. If the customer's state is
+    /// included, the router may claim the missing identifiers.
     Unlinked(Option<route::Resolved>),
     /// The step is not possible, for this reason.
     Refused(String),

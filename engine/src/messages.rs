@@ -1,8 +1,10 @@
-//! Message records, which show what happened to each outgoing message; see `docs/messages/messages.md`.
+//! Message records, which show what happened to each outgoing message; see
+//! `docs/messages/messages.md`.
 //!
-//! They are derived from history rather than stored. A `Follower` derives events from the decisions of one customer record, and
-//! [`fold`] combines the events from all records that were merged into a customer. Audiences, email reports, streams, exports
-//! and `Customers.ListMessages` all read messages this way.
+//! They are derived from history rather than stored. A `Follower` derives events from the decisions
+//! of one customer record, and [`fold`] combines the events from all records that were merged into
+//! a customer. Audiences, email reports, streams, exports and `Customers.ListMessages` all read
+//! messages this way.
 
 pub(crate) mod delivery;
 mod follow;
@@ -38,11 +40,12 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The signal type that conditions use to ask about sent emails.
 pub const SENT_SIGNAL: &str = "email.sent";
-/// The class of an email to a computed address that is not the customer's. It is never tracked, so email reports leave it
-/// out. Unlike staff email, it follows the customer's consent and caps, and raises signals.
+/// The class of an email to a computed address that is not the customer's. It is never tracked, so
+/// email reports leave it out. Unlike staff email, it follows the customer's consent and caps, and
+/// raises signals.
 pub const OTHER_READER: &str = "other";
-/// Stored as the `delivery` of a webhook's or call's result to show that the action counted as a message to the customer at the
-/// time, even if the contact policy changes later.
+/// Stored as the `delivery` of a webhook's or call's result to show that the action counted as a
+/// message to the customer at the time, even if the contact policy changes later.
 pub const ON_CHANNEL: &str = "{}";
 /// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
 pub(crate) const OWN_SOURCE: &str = "sojourn";
@@ -74,14 +77,15 @@ pub(crate) fn execution_of(event: &MessageEvent) -> &str {
     event.id.split_once('.').unwrap_or_default().0
 }
 
-/// The ID of the skipped message that is recorded when a broadcast leaves out one of its audience's members.
+/// The ID of the skipped message that is recorded when a broadcast leaves out one of its audience's
+/// members.
 pub fn left_out_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
     let record = crate::erasure::hash_of(&broadcast.workspace, key);
     format!("{record:016x}-{}", broadcast.name)
 }
 
-/// Builds the cause for a decision that records why a broadcast left out this customer. The decision does not count as customer
-/// activity.
+/// Builds the cause for a decision that records why a broadcast left out this customer. The
+/// decision does not count as customer activity.
 pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &str) -> Cause {
     let id = left_out_id(broadcast, &customer.key);
     let event = MessageEvent {
@@ -104,7 +108,8 @@ pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &
     })
 }
 
-/// The `Skipped` message event in a decision that records a broadcast leaving out the customer; `None` for other decisions.
+/// The `Skipped` message event in a decision that records a broadcast leaving out the customer;
+/// `None` for other decisions.
 pub fn left_out_event(decision: &Decision) -> Option<MessageEvent> {
     match &decision.cause {
         Cause::Sweep(sweep) if !sweep.left_out.is_empty() => Some(MessageEvent {
@@ -115,7 +120,8 @@ pub fn left_out_event(decision: &Decision) -> Option<MessageEvent> {
     }
 }
 
-/// Whether an event is about an email to the customer, rather than one to staff or a message on another channel.
+/// Whether an event is about an email to the customer, rather than one to staff or a message on
+/// another channel.
 pub fn is_customer_email(event: &MessageEvent) -> bool {
     event.channel == EMAIL && event.class != MessageClass::Staff.word()
 }
@@ -131,7 +137,8 @@ pub fn classify(event: &mut MessageEvent, workspace: &WorkspaceView) {
     }
 }
 
-/// A signal about an email, with the same ID and data as the one that sending raises. `data` is an object with further fields.
+/// A signal about an email, with the same ID and data as the one that sending raises. `data` is an
+/// object with further fields.
 pub fn signal_about(
     event: &MessageEvent,
     customer: &Identifier,
@@ -177,7 +184,8 @@ pub async fn events_of(
     Ok(past_of(records, workspace, customer, request, until).await?.messages)
 }
 
-/// Reads the signals and message events that `request` selects from all of a customer's records, on whichever nodes own them.
+/// Reads the signals and message events that `request` selects from all of a customer's records, on
+/// whichever nodes own them.
 ///
 /// # Errors
 /// A record cannot be read by `until`.

@@ -1,5 +1,5 @@
-//! A shard's replica on this node and its leadership, which starts when the group grants ownership and ends as soon as
-//! ownership is lost.
+//! A shard's replica on this node and its leadership, which starts when the group grants ownership
+//! and ends as soon as ownership is lost.
 
 mod audiences;
 mod expiry;
@@ -215,7 +215,8 @@ impl Shard {
                         tokio::time::sleep(RESTART_DELAY).await;
                     }
                     if *role.borrow() == (Role::Owner { term, node, epoch }) {
-                        // The actor failed, or a leadership transfer is blocking proposals, so start a new leadership.
+                        // The actor failed, or a leadership transfer is blocking proposals, so
+                        // start a new leadership.
                         continue;
                     }
                 }

@@ -1,7 +1,9 @@
-//! Reads what a customer has done: the retained signals of their own record, and of all records that were merged into it.
+//! Reads what a customer has done: the retained signals of their own record, and of all records
+//! that were merged into it.
 //!
-//! History stays on the shard that wrote it, so a merged record is asked for its signals, one page at a time. Audiences and the
-//! activity summary read them once, when their definitions change. `docs/decisions/0030-one-history.md` explains the design.
+//! History stays on the shard that wrote it, so a merged record is asked for its signals, one page
+//! at a time. Audiences and the activity summary read them once, when their definitions change.
+//! `docs/decisions/0030-one-history.md` explains the design.
 
 pub(crate) mod old_ids;
 pub(crate) mod page;
@@ -73,13 +75,14 @@ impl<C: Collector> Reading<C> {
         !self.others.is_empty()
     }
 
-    /// Adds a record to be read through its owner, such as the customer's own record when it may be on another shard.
+    /// Adds a record to be read through its owner, such as the customer's own record when it may be
+    /// on another shard.
     pub fn include(&mut self, key: Identifier) {
         self.others.push(key);
     }
 
-    /// Reads a committed record's signals from its in-memory trace. Returns `false`, and adds nothing, if the trace is
-    /// insufficient.
+    /// Reads a committed record's signals from its in-memory trace. Returns `false`, and adds
+    /// nothing, if the trace is insufficient.
     pub fn read_trace(
         &mut self,
         context: &ShardContext,
@@ -200,8 +203,8 @@ impl Reading<Fill> {
     }
 }
 
-/// The latest time of any signal that an expiry at `at` can have deleted. History expires only after a whole retention
-/// period without signals.
+/// The latest time of any signal that an expiry at `at` can have deleted. History expires only
+/// after a whole retention period without signals.
 fn deleted_until(context: &ShardContext, at: Time) -> Option<Time> {
     context.retention.map(|period| at.plus(Span(-period.0)))
 }
@@ -216,8 +219,8 @@ impl Reading<Summary> {
     ) -> Self {
         let summary = Summary::new(watchers.clone(), &customer.activity, context.level());
         Reading {
-            // Below feature level 10, a record cannot store that its history has been read. The read repeats whenever it
-            // wakes, so only the trace is used.
+            // Below feature level 10, a record cannot store that its history has been read. The
+            // read repeats whenever it wakes, so only the trace is used.
             trace_only: summary.activity.watchers == 0,
             ..Reading::new(context, summary, customer, false)
         }

@@ -1,7 +1,8 @@
 //! Enforces the quotas of workspaces without losing work.
 //!
-//! Each node counts what it uses in a [`Meter`], and exchanges its totals with the others through the catalog. Nothing here
-//! is replicated state: work that has to wait is in the executions' queues and pending actions, as it is during a hold.
+//! Each node counts what it uses in a [`Meter`], and exchanges its totals with the others through
+//! the catalog. Nothing here is replicated state: work that has to wait is in the executions'
+//! queues and pending actions, as it is during a hold.
 
 mod meter;
 #[cfg(test)]
@@ -41,8 +42,8 @@ pub struct Allowance {
     meter: Arc<Meter>,
 }
 
-/// Reserves one stage transition from the daily quota while a decision is made, so that concurrent decisions cannot all take
-/// the last one.
+/// Reserves one stage transition from the daily quota while a decision is made, so that concurrent
+/// decisions cannot all take the last one.
 pub struct MoveReservation<'a>(&'a Meter);
 
 impl Drop for MoveReservation<'_> {
@@ -78,7 +79,8 @@ impl Allowance {
         self.meter.used(self.today(now))
     }
 
-    /// Whether work under a daily quota has to wait. Work also waits after a restart, until the day's usage is known.
+    /// Whether work under a daily quota has to wait. Work also waits after a restart, until the
+    /// day's usage is known.
     pub fn is_exhausted(&self, quota: Daily, now: Time) -> bool {
         let limit = match quota {
             Daily::Moves => self.quotas.moves_per_day,
@@ -161,8 +163,8 @@ fn day_in(zone: &TimeZone, now: Time) -> u32 {
         + u32::from(date.day().unsigned_abs())
 }
 
-/// Whether `day` (YYYYMMDD) is later than tomorrow in UTC, which only a wrong clock can cause. The catalog's state machine uses
-/// this rule, so it must be the same on every replica.
+/// Whether `day` (YYYYMMDD) is later than tomorrow in UTC, which only a wrong clock can cause. The
+/// catalog's state machine uses this rule, so it must be the same on every replica.
 pub(crate) fn is_future_day(day: u32, now: Time) -> bool {
     day > day_in(&TimeZone::UTC, now.plus(Span::from_seconds(86_400)))
 }

@@ -1,5 +1,5 @@
-//! Remembers the customers that were most recently dropped from a cache, so that it can tell a customer who keeps
-//! returning from one who passes through once.
+//! Remembers the customers that were most recently dropped from a cache, so that it can tell a
+//! customer who keeps returning from one who passes through once.
 
 use crate::hashing::HashMap;
 

@@ -28,7 +28,8 @@ pub struct Request {
     pub responder: Responder,
     /// Held until the reply is sent.
     pub permit: Option<Permit>,
-    /// Whether a decision may have been proposed. If so, dropping the request reports an unknown outcome.
+    /// Whether a decision may have been proposed. If so, dropping the request reports an unknown
+    /// outcome.
     pub decided: bool,
 }
 
@@ -117,7 +118,8 @@ pub enum Input {
     },
     /// Processes the next queued input after a hold has ended.
     Release { execution: ExecutionKey },
-    /// Evicts a customer who has long been idle, or expires the history of one who is already evicted.
+    /// Evicts a customer who has long been idle, or expires the history of one who is already
+    /// evicted.
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
@@ -191,7 +193,8 @@ impl Input {
     pub fn is_from_outside(&self) -> bool {
         match self {
             Input::Signal { .. } | Input::Command { .. } => true,
-            // Other merge steps need no leadership check, because their answers can never become stale.
+            // Other merge steps need no leadership check, because their answers can never become
+            // stale.
             Input::Link(step) => matches!(
                 **step,
                 Step::Read(_)
@@ -291,8 +294,8 @@ pub trait TakeBack: Send + Sync {
 /// Where to return a request if its shard changes owner.
 #[derive(Clone)]
 pub struct ReturnPath {
-    /// The queue to return the request to. The reference is weak, so that a waiting request cannot keep a stopped node's
-    /// files open.
+    /// The queue to return the request to. The reference is weak, so that a waiting request cannot
+    /// keep a stopped node's files open.
     pub to: Weak<dyn TakeBack>,
     /// The request's position in the order of arrival at the API.
     pub number: u64,
@@ -318,13 +321,14 @@ pub struct Receipted<'a> {
     pub record: Option<&'a [u8]>,
 }
 
-/// Learns of each signal that is about to get its receipt from this node. It runs while entries are applied, so it must
-/// be quick.
+/// Learns of each signal that is about to get its receipt from this node. It runs while entries are
+/// applied, so it must be quick.
 pub trait ReceiptObserver: Send + Sync {
     fn observe(&self, receipted: Receipted<'_>);
 }
 
-/// The destination of a reply. If it is dropped without one, as when an actor stops, it reports an unknown outcome.
+/// The destination of a reply. If it is dropped without one, as when an actor stops, it reports an
+/// unknown outcome.
 pub struct Responder {
     to: Option<Recipient>,
     back: Option<ReturnPath>,
@@ -346,15 +350,16 @@ enum Recipient {
 }
 
 impl Responder {
-    /// Replies to a waiting caller. The decision is attributed to the audited operation that the current task is handling.
+    /// Replies to a waiting caller. The decision is attributed to the audited operation that the
+    /// current task is handling.
     pub fn once(tx: oneshot::Sender<Reply>) -> Responder {
         let mut responder = Responder::to(Recipient::Once(tx));
         responder.operation = crate::audit::current();
         responder
     }
 
-    /// Replies by calling a function. It may run while entries are applied or customers are locked, so it must be quick and
-    /// must not submit a request itself.
+    /// Replies by calling a function. It may run while entries are applied or customers are locked,
+    /// so it must be quick and must not submit a request itself.
     pub fn callback(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
         Responder::to(Recipient::Callback(Box::new(take)))
     }
@@ -456,7 +461,8 @@ impl Request {
         }
     }
 
-    /// Returns the request to the queue in which it can wait for an owner. Returns false if it has none.
+    /// Returns the request to the queue in which it can wait for an owner. Returns false if it has
+    /// none.
     fn go_back(&mut self) -> bool {
         let Some(ReturnPath { to, number, until }) = self.responder.back.take() else {
             return false;
@@ -464,7 +470,8 @@ impl Request {
         let Some(to) = to.upgrade() else {
             return false;
         };
-        // Keep the permit until the request is requeued, so that the customer's later requests cannot overtake it.
+        // Keep the permit until the request is requeued, so that the customer's later requests
+        // cannot overtake it.
         let permit = self.permit.take();
         let request = Undelivered {
             customer: self.customer.clone(),

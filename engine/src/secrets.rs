@@ -1,10 +1,12 @@
 //! Reads the secrets of endpoints, hooks and login providers.
 //!
-//! A secret is in an environment variable, in a file, or encrypted in the catalog. A stored secret is named in place of
-//! a file, as `secret:NAME`, so code that asks whether a secret is configured need not tell the two apart. Secrets are
-//! read again for every use, which lets them be rotated. No message contains any part of a value.
+//! A secret is in an environment variable, in a file, or encrypted in the catalog. A stored secret
+//! is named in place of a file, as `secret:NAME`, so code that asks whether a secret is configured
+//! need not tell the two apart. Secrets are read again for every use, which lets them be rotated.
+//! No message contains any part of a value.
 //!
-//! `node/admin/src/secrets` encrypts stored secrets, and `node/runtime/src/secrets.rs` decides who may name one.
+//! `node/admin/src/secrets` encrypts stored secrets, and `node/runtime/src/secrets.rs` decides who
+//! may name one.
 
 mod keys;
 
@@ -33,7 +35,8 @@ pub fn stored_name(file: &str) -> Option<&str> {
 /// Checks the name of a stored secret.
 ///
 /// # Errors
-/// The name is not valid. The message does not quote it, in case the user passed the secret's value by mistake.
+/// The name is not valid. The message does not quote it, in case the user passed the secret's value
+/// by mistake.
 pub fn validate_name(name: &str) -> Result<(), String> {
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_' || b == b'-';
     if name.len() <= NAME_BYTES
@@ -115,8 +118,8 @@ impl SecretReader {
 
 /// Reads a secret from this node's environment or files. Returns `None` if neither is named.
 ///
-/// Special files are accepted, because existing configurations may name a pipe that a secret manager writes to. A pipe
-/// without a writer blocks the caller.
+/// Special files are accepted, because existing configurations may name a pipe that a secret
+/// manager writes to. A pipe without a writer blocks the caller.
 pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String> {
     if !env.is_empty() {
         return std::env::var(env)
@@ -129,8 +132,8 @@ pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String
     read_file(file.as_ref()).map(Some).map_err(|error| format!("the secret's file {file}: {error}"))
 }
 
-/// Whether a path exists but is not a regular file. Callers avoid such paths, because opening a named pipe can block
-/// indefinitely.
+/// Whether a path exists but is not a regular file. Callers avoid such paths, because opening a
+/// named pipe can block indefinitely.
 pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
     std::fs::metadata(path).is_ok_and(|found| !found.is_file())
 }

@@ -1,4 +1,5 @@
-//! One shard on this node: its replicated [`state`], and the path of a decision from the [`proposer`] to [`apply`].
+//! One shard on this node: its replicated [`state`], and the path of a decision from the
+//! [`proposer`] to [`apply`].
 
 // Three checks ensure that a decision is applied only to the state that it was made on. First, it
 // names the customer's previous decision (`apply`). Second, it is valid only in a log entry from

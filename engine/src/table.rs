@@ -30,8 +30,8 @@ use sojourn_proto::v1::{self, table_column::Kind};
 use state::{Record, States};
 use std::time::Instant;
 
-/// Reads one page of rows, which ends when it is full or at `until`. Without `until`, reads all of them. This blocks while it
-/// reads from disk.
+/// Reads one page of rows, which ends when it is full or at `until`. Without `until`, reads all of
+/// them. This blocks while it reads from disk.
 ///
 /// # Errors
 /// A column is invalid, or a customer cannot be read.

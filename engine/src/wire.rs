@@ -1,5 +1,5 @@
-//! Reads protobuf fields in place, for scans that need little of each message and cannot afford to allocate. [`Writer`]
-//! does the reverse.
+//! Reads protobuf fields in place, for scans that need little of each message and cannot afford to
+//! allocate. [`Writer`] does the reverse.
 
 pub(crate) use sojourn_proto::codec::Writer;
 

@@ -1,4 +1,5 @@
-//! Files for the suppression list: one address per line, or a table as mail providers and spreadsheets export it.
+//! Files for the suppression list: one address per line, or a table as mail providers and
+//! spreadsheets export it.
 
 mod file;
 mod layout;
@@ -13,7 +14,8 @@ const ENTRIES: usize = 500_000;
 pub(super) const EMAIL_COLUMNS: [&str; 7] =
     ["email", "emails", "emailaddress", "emailaddresses", "mail", "recipient", "contactemail"];
 
-/// All entries of a file. [`SuppressionFile`] reads files of any size, and takes answers about consent columns.
+/// All entries of a file. [`SuppressionFile`] reads files of any size, and takes answers about
+/// consent columns.
 #[derive(Debug, Default)]
 pub struct AddressList {
     /// Each entry with its line number.
@@ -23,11 +25,12 @@ pub struct AddressList {
 }
 
 impl AddressList {
-    /// Reads a file; `-` is the standard input. `column` names the column of addresses, or is empty to detect it. Rows that
-    /// name no reason get `reason`, which is "unsubscribed" if unspecified.
+    /// Reads a file; `-` is the standard input. `column` names the column of addresses, or is empty
+    /// to detect it. Rows that name no reason get `reason`, which is "unsubscribed" if unspecified.
     ///
     /// # Errors
-    /// The file cannot be read, is too large, has no single column of addresses, or has an unclear consent column.
+    /// The file cannot be read, is too large, has no single column of addresses, or has an unclear
+    /// consent column.
     pub fn open(
         path: &Path,
         column: &str,

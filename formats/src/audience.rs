@@ -87,14 +87,16 @@ pub struct ColumnHints {
     pub keys: Vec<String>,
     /// The names of all identifiers.
     pub identifiers: Vec<String>,
-    /// Attributes with their kinds (`text`, `number` or `boolean`). Any other kind is inferred from the values.
+    /// Attributes with their kinds (`text`, `number` or `boolean`). Any other kind is inferred from
+    /// the values.
     pub attributes: BTreeMap<String, String>,
     /// The fields that the journey reads from its entry signal, with their kinds.
     pub data: BTreeMap<String, String>,
 }
 
 impl AudienceFile {
-    /// Reads a table (CSV, a workbook, Parquet or JSON records, possibly compressed), detecting its separator and header. An empty `encoding` is detected too.
+    /// Reads a table (CSV, a workbook, Parquet or JSON records, possibly compressed), detecting its
+    /// separator and header. An empty `encoding` is detected too.
     ///
     /// # Errors
     /// The file is not text, is empty or too large, or has an unclosed quote.
@@ -107,8 +109,8 @@ impl AudienceFile {
         )
     }
 
-    /// Like [`AudienceFile::from_bytes`], with the user's answers about consent columns. Phone opt-outs exclude a person
-    /// only if `channels` includes the phone.
+    /// Like [`AudienceFile::from_bytes`], with the user's answers about consent columns. Phone
+    /// opt-outs exclude a person only if `channels` includes the phone.
     ///
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
@@ -148,8 +150,8 @@ impl AudienceFile {
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
         let mut table = match options.purpose {
-            // Clients written for earlier releases send no file name, and do not expect the status column that `of_export`
-            // can add.
+            // Clients written for earlier releases send no file name, and do not expect the status
+            // column that `of_export` can add.
             ListPurpose::Unspecified if options.name.is_empty() => Table::of_people(input)?,
             _ => Table::of_export(input, &options.name)?,
         };
@@ -177,7 +179,8 @@ impl AudienceFile {
         let mut marks = amounts.filter_map(|(profile, _)| profile.decimal_comma);
         let decimal_comma = marks.next().filter(|first| marks.all(|mark| mark == *first));
         let channels = &mut options.channels;
-        // Check consent even if the journey sends no messages, because it may pass people to a journey that does.
+        // Check consent even if the journey sends no messages, because it may pass people to a
+        // journey that does.
         if !channels.email && !channels.phone {
             channels.email = true;
             channels.phone =
@@ -283,10 +286,12 @@ impl AudienceFile {
         notes
     }
 
-    /// Passes every row to `take`, as a member or with the reason for rejecting it. Times without an offset are in `zone`.
+    /// Passes every row to `take`, as a member or with the reason for rejecting it. Times without
+    /// an offset are in `zone`.
     ///
     /// # Errors
-    /// The columns or the zone cannot be used, or a consent column is not understood. No row has been passed then.
+    /// The columns or the zone cannot be used, or a consent column is not understood. No row has
+    /// been passed then.
     pub fn each_row(
         &self,
         columns: &[AudienceColumn],
@@ -324,7 +329,8 @@ impl AudienceFile {
         self.options.purpose == ListPurpose::Import
     }
 
-    /// Whether a column's decimals follow a comma, if the user, its values or the file's other numbers settle that.
+    /// Whether a column's decimals follow a comma, if the user, its values or the file's other
+    /// numbers settle that.
     fn decimal_comma(&self, column: usize) -> Option<bool> {
         self.options.decimal_comma.or(self.profiles[column].decimal_comma).or(self.decimal_comma)
     }
@@ -334,7 +340,8 @@ pub(crate) fn sample(text: &str) -> String {
     text.chars().take(SAMPLE_LENGTH).collect()
 }
 
-/// The address in a cell such as `ann@example.org`, `Ann <ann@example.org>` or `mailto:ann@example.org`.
+/// The address in a cell such as `ann@example.org`, `Ann <ann@example.org>` or
+/// `mailto:ann@example.org`.
 fn email_address(cell: &str) -> Option<&str> {
     let bare = match cell.strip_suffix('>').and_then(|rest| rest.split_once('<')) {
         Some((_name, bare)) => bare.trim(),

@@ -1,4 +1,5 @@
-//! Writes and verifies exports of the audit trail: a header, the rows and a trailer, each as one line of JSON.
+//! Writes and verifies exports of the audit trail: a header, the rows and a trailer, each as one
+//! line of JSON.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -165,7 +166,8 @@ impl Writer {
     }
 }
 
-/// The range of one hash chain that an export contains. Each shard has its own chain, as does the catalog.
+/// The range of one hash chain that an export contains. Each shard has its own chain, as does the
+/// catalog.
 #[derive(Clone, Debug)]
 pub struct Chain {
     /// The number of the first row.
@@ -195,7 +197,8 @@ pub fn row_name(shard: Option<u32>, number: u64) -> String {
     }
 }
 
-/// Checks each row's hash, the links between rows and the file's checksum, and passes each row to `visit`.
+/// Checks each row's hash, the links between rows and the file's checksum, and passes each row to
+/// `visit`.
 ///
 /// # Errors
 /// Describes the first problem, with its line number.

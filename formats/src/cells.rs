@@ -4,8 +4,9 @@ use super::header::{separator_name, unquoted};
 use super::values::composed;
 use std::borrow::Cow;
 
-/// Checks a row against the width of the header. Empty cells at its end may be left out, unless a cell contains the end
-/// of another cell or line, which suggests that a stray quote has swallowed the rest.
+/// Checks a row against the width of the header. Empty cells at its end may be left out, unless a
+/// cell contains the end of another cell or line, which suggests that a stray quote has swallowed
+/// the rest.
 pub(super) fn check_width(
     record: &csv::ByteRecord,
     width: usize,
@@ -70,14 +71,15 @@ pub(super) fn is_error(cell: &str) -> bool {
     cell.starts_with('#') && ERRORS.contains(&cell)
 }
 
-/// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells hold a marker rather
-/// than being left empty, because an empty cell in a consent column can mean permission.
+/// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells
+/// hold a marker rather than being left empty, because an empty cell in a consent column can mean
+/// permission.
 pub(super) fn is_unavailable(cell: &str) -> bool {
     cell == UNCALCULATED || is_error(cell)
 }
 
-/// Reads a workbook cell. An error such as `#N/A` counts as empty. An uncalculated formula is rejected, because treating it
-/// as empty would silently lose its value.
+/// Reads a workbook cell. An error such as `#N/A` counts as empty. An uncalculated formula is
+/// rejected, because treating it as empty would silently lose its value.
 pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
     match cell {
         UNCALCULATED => Err(

@@ -60,8 +60,9 @@ impl EventRows {
         Ok(Some(Row { number: self.number, line: self.events.line(), signal: self.signal() }))
     }
 
-    /// Returns the event's signal ID. CloudEvents IDs are unique only within a source, so if the mapping overrides the
-    /// source, events from any source but the file's first get a hash of their original source appended.
+    /// Returns the event's signal ID. CloudEvents IDs are unique only within a source, so if the
+    /// mapping overrides the source, events from any source but the file's first get a hash of
+    /// their original source appended.
     fn id(&self, event: &Map<String, Value>) -> Result<String, RowError> {
         let id = text(event, "id")?;
         let own = event.get("source").and_then(Value::as_str);
@@ -166,7 +167,8 @@ pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
 /// The extension attribute that sets attributes of the customer.
 const ATTRIBUTES: &str = "customerattributes";
 
-/// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension attributes.
+/// Accepts an object, or its JSON text, because CloudEvents libraries allow only scalar extension
+/// attributes.
 fn customer_attributes(value: &Value) -> Result<String, RowError> {
     let parsed = value.as_str().map(|text| json::parse(text.as_bytes()));
     match parsed.as_ref().map_or(Some(value), |parsed| parsed.as_ref().ok()) {
@@ -177,7 +179,8 @@ fn customer_attributes(value: &Value) -> Result<String, RowError> {
     }
 }
 
-/// Whether data of this media type (in lower case, without parameters) is read as text rather than as JSON.
+/// Whether data of this media type (in lower case, without parameters) is read as text rather than
+/// as JSON.
 pub fn is_text_media_type(media: &str) -> bool {
     !is_json_media_type(media)
         && (media.starts_with("text/") || media.ends_with("/xml") || media.ends_with("+xml"))
@@ -187,7 +190,8 @@ fn is_json_media_type(media: &str) -> bool {
     media.ends_with("/json") || media.ends_with("+json")
 }
 
-/// Checks that the data is JSON or text, and decodes `data_base64`, which some libraries always use, into `data`.
+/// Checks that the data is JSON or text, and decodes `data_base64`, which some libraries always
+/// use, into `data`.
 fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
     let media = event
         .get("datacontenttype")
@@ -220,7 +224,8 @@ fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
     }
     let wrong = |message: String| Err(RowError::new("datacontenttype", message));
     match event.get("data") {
-        // Many HTTP clients send text/plain by default. Read as text, the fields would be hidden from journeys.
+        // Many HTTP clients send text/plain by default. Read as text, the fields would be hidden
+        // from journeys.
         Some(Value::String(text)) if is_text && is_json_object(text) => {
             wrong(format!("it is {media:?}, but the data is a JSON object; use application/json"))
         }
@@ -235,7 +240,8 @@ fn is_json_object(text: &str) -> bool {
     text.trim_start().starts_with('{') && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
-/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the precomposed letter.
+/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the
+/// precomposed letter.
 pub(super) fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     match std::str::from_utf8(&json) {
         Ok(text) if !text.is_ascii() && !is_nfc(text) => {

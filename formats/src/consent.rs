@@ -1,7 +1,7 @@
 //! Reads who may be contacted from the columns of a file, for enrolment and all imports.
 //!
-//! A [`ConsentReader`] first observes every row, because the value that reveals a consent column may come last. If it
-//! then has no questions, it gives a [`Verdict`] for each row.
+//! A [`ConsentReader`] first observes every row, because the value that reveals a consent column
+//! may come last. If it then has no questions, it gives a [`Verdict`] for each row.
 
 mod answers;
 mod column;
@@ -20,7 +20,8 @@ use heading::Kind;
 use sojourn_proto::v1::{ConsentColumn, SuppressionReason};
 use value::Word;
 
-/// What the rows of a file are. The same heading can mean consent in a list of people, but not in an event log.
+/// What the rows of a file are. The same heading can mean consent in a list of people, but not in
+/// an event log.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum FileKind {
     Audience,
@@ -76,8 +77,8 @@ impl ConsentReader {
         }
     }
 
-    /// Call after the last row. If no column covers email consent, asks about indirect evidence, such as a consent date that
-    /// only some people have.
+    /// Call after the last row. If no column covers email consent, asks about indirect evidence,
+    /// such as a consent date that only some people have.
     pub fn finish(&mut self) {
         if self.has_column_for(Channel::All) || self.has_column_for(Channel::Email) {
             return;
@@ -108,9 +109,10 @@ impl ConsentReader {
         }
     }
 
-    /// Asks the user before weak evidence of consent keeps email addresses off the suppression list. In a file where
-    /// everyone has opted out, "Bounced: no" or an old subscription date must not be read as permission. `has_reasons` says
-    /// that the file or the user gives a reason for suppression.
+    /// Asks the user before weak evidence of consent keeps email addresses off the suppression
+    /// list. In a file where everyone has opted out, "Bounced: no" or an old subscription date must
+    /// not be read as permission. `has_reasons` says that the file or the user gives a reason for
+    /// suppression.
     pub fn confirm_skipping(&mut self, has_reasons: bool) {
         let refuses_anyone = self
             .columns
@@ -144,7 +146,8 @@ impl ConsentReader {
         self.columns.iter().any(|column| column.reading.is_some() && column.channel == channel)
     }
 
-    /// Warns if several columns are about phone messages, because a number is suppressed for all of them at once.
+    /// Warns if several columns are about phone messages, because a number is suppressed for all of
+    /// them at once.
     pub fn phone_note(&self) -> Option<String> {
         let columns = self
             .columns
@@ -291,7 +294,8 @@ impl Verdict {
             .any(|finding| finding.channel == channel && finding.statement == Statement::Consent)
     }
 
-    /// The cells that forbid messages on a channel. A refusal outweighs consent in any other column.
+    /// The cells that forbid messages on a channel. A refusal outweighs consent in any other
+    /// column.
     pub fn refusals(&self, channel: Channel) -> impl Iterator<Item = &Finding> {
         self.about(channel).filter(move |finding| match finding.statement {
             Statement::Nothing | Statement::Consent | Statement::NoRefusal => false,

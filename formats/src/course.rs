@@ -1,4 +1,5 @@
-//! Scans all rows to detect customers whose rows go backwards in time, and customers who may be duplicates.
+//! Scans all rows to detect customers whose rows go backwards in time, and customers who may be
+//! duplicates.
 
 use crate::People;
 use sojourn_sdk::{Identifier, Signal};
@@ -55,7 +56,8 @@ impl Course {
         }
     }
 
-    /// Records a row under its first identifier, and returns the time of that identifier's previous row.
+    /// Records a row under its first identifier, and returns the time of that identifier's previous
+    /// row.
     fn previous_time(&mut self, signal: &Signal) -> Option<i64> {
         let identifier = signal.wire.identifiers.first()?;
         let name = &identifier.name;
@@ -95,8 +97,9 @@ impl Course {
         self.ties
     }
 
-    /// Whether the file is sorted newest first, in which case rows with equal times are also in reverse order. A shuffled
-    /// file goes backwards about as often as forwards, and does not count.
+    /// Whether the file is sorted newest first, in which case rows with equal times are also in
+    /// reverse order. A shuffled file goes backwards about as often as forwards, and does not
+    /// count.
     pub fn is_newest_first(&self) -> bool {
         self.backward > 2 * self.forward
     }

@@ -1,4 +1,5 @@
-//! Reads rows of delimited text. The header names the columns, and the mapping assigns them to signal fields.
+//! Reads rows of delimited text. The header names the columns, and the mapping assigns them to
+//! signal fields.
 
 mod survey;
 
@@ -22,7 +23,8 @@ use std::collections::VecDeque;
 /// The source of rows whose mapping names none.
 const SOURCE: &str = "import";
 
-/// If rows have neither an ID nor a time, this many bytes after the header are hashed into their IDs to distinguish files.
+/// If rows have neither an ID nor a time, this many bytes after the header are hashed into their
+/// IDs to distinguish files.
 const BEGIN: u64 = 64 << 10;
 
 pub(super) struct CsvRows {
@@ -35,7 +37,8 @@ pub(super) struct CsvRows {
     /// The generated ID of the current row.
     id: String,
     number: u64,
-    /// In a table with stage columns, the current row's remaining events, and the number of events before them.
+    /// In a table with stage columns, the current row's remaining events, and the number of events
+    /// before them.
     events: VecDeque<Result<Signal, RowError>>,
     event_number: u64,
     notes: Notes,
@@ -72,7 +75,8 @@ impl CsvRows {
         let ids = match (&mapping.id, &mapping.time) {
             _ if mapping.without_ids => None,
             (Some(_), _) => None,
-            // Timestamped rows get the same IDs in any file, so that overlapping exports are deduplicated.
+            // Timestamped rows get the same IDs in any file, so that overlapping exports are
+            // deduplicated.
             (None, Some(_)) => Some(RowIds::new(&[])),
             (None, None) if has_stages => Some(RowIds::new(&[])),
             (None, None) => {
@@ -123,15 +127,17 @@ impl CsvRows {
             .map_err(|e| format!("after row {}: cannot continue reading: {e}", self.number))?;
         if more {
             self.number += 1;
-            // Hash a numeric customer key as `1001` even if it is written `1001.0`. Other cells are hashed as written, so
-            // that `:number` changes a row's ID only if it also changes the row's customer key.
+            // Hash a numeric customer key as `1001` even if it is written `1001.0`. Other cells are
+            // hashed as written, so that `:number` changes a row's ID only if it also changes the
+            // row's customer key.
             let key = self.columns.customer[0];
             let whole = match self.columns.ids[0].form {
                 Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
                 _ => None,
             };
             if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
-                // Leave unnamed columns out of the ID. They usually hold row numbers, which differ between exports.
+                // Leave unnamed columns out of the ID. They usually hold row numbers, which differ
+                // between exports.
                 let names = self.columns.names.iter().map(Some).chain(std::iter::repeat(None));
                 let is_error =
                     |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
@@ -149,7 +155,8 @@ impl CsvRows {
         Ok(more)
     }
 
-    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
+    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
+    /// from a new event.
     pub fn are_alike(&self) -> bool {
         self.mapping.id.is_none() && self.mapping.time.is_none() && self.columns.stages.is_empty()
     }
@@ -245,7 +252,8 @@ impl CsvRows {
             .map_err(|why| RowError::new("", why))
     }
 
-    /// An event for each stage column that has a date, in time order and then in the order of the stages.
+    /// An event for each stage column that has a date, in time order and then in the order of the
+    /// stages.
     fn stage_events(&mut self, mark: Mark) -> Result<Vec<Result<Signal, RowError>>, RowError> {
         self.check_width()?;
         let row_id = self.columns.id.map(|column| self.name(column)).transpose()?;
@@ -258,8 +266,8 @@ impl CsvRows {
                 text => text.and_then(|text| self.mapping.time(heading, &text)),
             };
             events.push(time.map(|time| {
-                // A record's other cells change between exports as it moves through the stages, so the ID must not depend on
-                // them.
+                // A record's other cells change between exports as it moves through the stages, so
+                // the ID must not depend on them.
                 let event = format!("{}\n{time}", stage.activity);
                 let id = match (&row_id, &mut self.ids) {
                     (Some(id), _) => names::signal_id(format!("{id}-{}", names::hash(&event))),
@@ -361,7 +369,8 @@ impl CsvRows {
         Ok(text)
     }
 
-    /// Builds a JSON object from these columns, omitting empty cells. Returns `None` if no cell has a value.
+    /// Builds a JSON object from these columns, omitting empty cells. Returns `None` if no cell has
+    /// a value.
     fn object(&self, fields: &[Field]) -> Result<Option<Vec<u8>>, RowError> {
         let mut json: Vec<u8> = Vec::new();
         for field in fields {
@@ -387,7 +396,8 @@ impl CsvRows {
             let name = &self.columns.names[field.column];
             let semicolons = self.rows.separator == b';';
             let value = match field.decimal_comma {
-                // Detection has checked the column, so this fails only for placeholders such as n/a.
+                // Detection has checked the column, so this fails only for placeholders such as
+                // n/a.
                 Some(comma) => numbers::json(&text, Some(comma), semicolons).ok(),
                 None => values::json(&self.mapping, name, &text, field.form, semicolons)?,
             };

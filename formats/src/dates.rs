@@ -1,5 +1,5 @@
-//! Normalises the time formats of spreadsheets, databases and people. For example, `5 Mar 2026 9:30 PM` becomes
-//! 2026-03-05T21:30.
+//! Normalises the time formats of spreadsheets, databases and people. For example,
+//! `5 Mar 2026 9:30 PM` becomes 2026-03-05T21:30.
 
 use super::mapping::DateOrder;
 use jiff::Timestamp;
@@ -30,11 +30,13 @@ const WEEKDAYS: [&str; 7] =
 pub(super) struct Usual {
     /// `2026-03-05T21:30`, with its offset if it has one.
     pub text: String,
-    /// A time zone abbreviation such as `PST`. It is ambiguous until it is checked against the mapping's zone.
+    /// A time zone abbreviation such as `PST`. It is ambiguous until it is checked against the
+    /// mapping's zone.
     pub zone: Option<String>,
 }
 
-/// Normalises a time to ISO 8601. Returns `None` if the text does not look like a time, and an error if it is ambiguous.
+/// Normalises a time to ISO 8601. Returns `None` if the text does not look like a time, and an
+/// error if it is ambiguous.
 pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual>, String> {
     // .NET writes times in JSON as `/Date(1772703000250)/`.
     let text = text.strip_prefix("/Date(").and_then(|text| text.strip_suffix(")/")).unwrap_or(text);
@@ -66,11 +68,13 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
     Ok(text.map(|text| Usual { text, zone: parts.zone }))
 }
 
-/// Parses a Unix timestamp in seconds or smaller units. Numbers with this many digits cannot be anything else.
+/// Parses a Unix timestamp in seconds or smaller units. Numbers with this many digits cannot be
+/// anything else.
 fn unix(text: &str) -> Option<Timestamp> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    // A leading 1 covers 2001 to 2033. A number that starts with 2 could be a compact date such as 2026031409.
+    // A leading 1 covers 2001 to 2033. A number that starts with 2 could be a compact date such
+    // as 2026031409.
     if !whole.starts_with('1') || !digits(whole) || !digits(fraction) {
         return None;
     }
@@ -177,7 +181,8 @@ impl Parts {
         true
     }
 
-    /// Parses a time of day such as `9:30` or `9.30`, including any suffix, as in `9:30pm` or `09:30+01:00`.
+    /// Parses a time of day such as `9:30` or `9.30`, including any suffix, as in `9:30pm` or
+    /// `09:30+01:00`.
     fn clock(&mut self, word: &str) -> bool {
         let end = word
             .find(|c: char| !c.is_ascii_digit() && !matches!(c, ':' | '.'))

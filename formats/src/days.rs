@@ -1,7 +1,8 @@
-//! Reads the columns of type `date`. A day is stored as `1990-12-31`, so that no time zone can shift it.
+//! Reads the columns of type `date`. A day is stored as `1990-12-31`, so that no time zone can
+//! shift it.
 //!
-//! [`dates`] first turns the spellings of spreadsheets and people into ISO 8601. The journey crate's reader decides what
-//! a number means, and which dates are placeholders.
+//! [`dates`] first turns the spellings of spreadsheets and people into ISO 8601. The journey
+//! crate's reader decides what a number means, and which dates are placeholders.
 
 use crate::audience::snake_case;
 use crate::dates;
@@ -57,8 +58,8 @@ fn lacks_year(text: &str) -> bool {
     leading_numbers(text).is_some_and(|(.., rest)| matches!(rest, "" | "."))
 }
 
-/// The text to store for a cell; `None` for a placeholder. A time of day other than midnight is kept, as a moment if it
-/// has an offset or the mapping has a zone.
+/// The text to store for a cell; `None` for a placeholder. A time of day other than midnight is
+/// kept, as a moment if it has an offset or the mapping has a zone.
 pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Option<String>, String> {
     if is_unknown_number(text) || text == "0" || text.starts_with("0000-00-00") {
         return Ok(None);
@@ -73,7 +74,8 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         let day: Date = day.parse().map_err(|_| invalid())?;
         return Ok(Some(day.strftime("--%m-%d").to_string()));
     }
-    // As Unix time, 900517 and 17051990 would be in 1970, but they are more likely dates without their separators.
+    // As Unix time, 900517 and 17051990 would be in 1970, but they are more likely dates without
+    // their separators.
     let whole = text.strip_suffix(".0").unwrap_or(text);
     if (is_numeric(text) || text.starts_with("--") || text.starts_with("0000-"))
         && let Some(stored) = stored_form(whole)
@@ -96,7 +98,8 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
         day = day.with().year(day.year() - 100).build().map_err(|_| invalid())?;
     }
     Ok(match time {
-        // Keep the offset: a journey that starts on this date uses the day as written, which converting to UTC could change.
+        // Keep the offset: a journey that starts on this date uses the day as written, which
+        // converting to UTC could change.
         _ if pieces.offset().is_some() => Some(pieces.to_string()),
         None => stored_form(&day.to_string()),
         Some(time) if mapping.zone.is_none() && !has_zone => {
@@ -106,7 +109,8 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     })
 }
 
-/// Parses a date or timestamp as journeys do, and returns it in ISO 8601. Returns `None` if it is invalid or a placeholder.
+/// Parses a date or timestamp as journeys do, and returns it in ISO 8601. Returns `None` if it is
+/// invalid or a placeholder.
 fn stored_form(text: &str) -> Option<String> {
     let date = reading::date(&JourneyValue::String(text.to_owned()), &TimeZone::UTC).ok()?;
     match date.instant {
@@ -147,7 +151,8 @@ pub(crate) fn has_time(text: &str) -> bool {
     text.contains(':') && time().is_some_and(|time| time != Time::midnight())
 }
 
-/// What the dates of a column reveal about the order of day and month. Each field has its first example.
+/// What the dates of a column reveal about the order of day and month. Each field has its first
+/// example.
 #[derive(Default)]
 pub(crate) struct Orders {
     day: Option<String>,
@@ -182,7 +187,8 @@ impl Orders {
     }
 }
 
-/// Warns of attributes that a signal import stores as text, although they are dates that journeys cannot read.
+/// Warns of attributes that a signal import stores as text, although they are dates that journeys
+/// cannot read.
 pub(crate) struct TextDates {
     /// The mapped attributes that have no type and no warning yet.
     columns: Vec<String>,

@@ -1,6 +1,6 @@
-//! Decodes text to UTF-8. A byte order mark or the zero bytes of UTF-16 identify the encoding. Otherwise, the first
-//! non-ASCII characters decide between UTF-8, the encoding in an XML declaration, and Windows-1252, which spreadsheets
-//! write on Windows.
+//! Decodes text to UTF-8. A byte order mark or the zero bytes of UTF-16 identify the encoding.
+//! Otherwise, the first non-ASCII characters decide between UTF-8, the encoding in an XML
+//! declaration, and Windows-1252, which spreadsheets write on Windows.
 
 use super::notes::Notes;
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
@@ -16,8 +16,8 @@ pub(super) struct Decoded<R> {
 }
 
 enum Form {
-    /// Only ASCII so far, which is the same in UTF-8 and Windows-1252. Holds the number of upcoming bytes known to be
-    /// ASCII.
+    /// Only ASCII so far, which is the same in UTF-8 and Windows-1252. Holds the number of upcoming
+    /// bytes known to be ASCII.
     Ascii(usize),
     Utf8,
     Other(Box<Other>),
@@ -34,9 +34,9 @@ struct Other {
 }
 
 impl<R: BufRead> Decoded<R> {
-    /// Chooses the encoding. A byte order mark takes precedence over the user's `encoding`, and both over an XML
-    /// declaration. A declared single-byte encoding is also ignored if the text looks like UTF-8, because editors re-encode
-    /// files without updating the declaration.
+    /// Chooses the encoding. A byte order mark takes precedence over the user's `encoding`, and
+    /// both over an XML declaration. A declared single-byte encoding is also ignored if the text
+    /// looks like UTF-8, because editors re-encode files without updating the declaration.
     pub fn new(
         mut raw: R,
         encoding: Option<&'static Encoding>,
@@ -81,7 +81,8 @@ impl Form {
     }
 }
 
-/// The encoding named in an XML declaration. Returns `None` if there is none, or if it is UTF-8 or evidently wrong.
+/// The encoding named in an XML declaration. Returns `None` if there is none, or if it is UTF-8 or
+/// evidently wrong.
 fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     let name = || {
         let text = start.trim_ascii_start().strip_prefix(b"<?xml")?;
@@ -107,7 +108,8 @@ fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     }
 }
 
-/// Whether a sample looks like UTF-8: it has at least as many valid non-ASCII characters as invalid sequences.
+/// Whether a sample looks like UTF-8: it has at least as many valid non-ASCII characters as invalid
+/// sequences.
 fn is_utf8(start: &[u8]) -> bool {
     let mut right = 0;
     let mut wrong = 0;
@@ -122,8 +124,9 @@ fn is_utf8(start: &[u8]) -> bool {
     right >= wrong
 }
 
-/// Whether text that is not UTF-8 is plausibly Windows-1252. Runs of non-ASCII bytes suggest Cyrillic, Greek or an Asian
-/// script instead. Symbols or capitals inside words suggest a Central European, DOS or classic Mac encoding.
+/// Whether text that is not UTF-8 is plausibly Windows-1252. Runs of non-ASCII bytes suggest
+/// Cyrillic, Greek or an Asian script instead. Symbols or capitals inside words suggest a Central
+/// European, DOS or classic Mac encoding.
 fn is_western(text: &[u8]) -> bool {
     let letter = |byte: u8| byte.is_ascii_alphabetic() || byte >= 0xc0;
     let mut beyond = 0;
@@ -185,7 +188,8 @@ impl Other {
                 self.ended,
             );
             raw.consume(read);
-            // Return the valid text first, and report the malformed bytes once it has been consumed.
+            // Return the valid text first, and report the malformed bytes once it has been
+            // consumed.
             self.broken = matches!(result, DecoderResult::Malformed(..));
             self.ended &= !self.broken;
         }

@@ -1,12 +1,13 @@
-//! Splits a file into JSON values. They can be JSON Lines, elements of an array, or pretty-printed in sequence.
+//! Splits a file into JSON values. They can be JSON Lines, elements of an array, or pretty-printed
+//! in sequence.
 //!
-//! In JSON Lines, a malformed value ends at the end of its line and reading continues. Otherwise, a value ends at its
-//! closing bracket.
+//! In JSON Lines, a malformed value ends at the end of its line and reading continues. Otherwise, a
+//! value ends at its closing bracket.
 
 use std::io::{BufRead, Read as _};
 
-/// The maximum size of a value in bytes. It is far above the server's limit, so that an oversized event normally fails on
-/// its own instead of stopping the import.
+/// The maximum size of a value in bytes. It is far above the server's limit, so that an oversized
+/// event normally fails on its own instead of stopping the import.
 const LONGEST: u64 = 16 << 20;
 
 pub(super) struct Events {
@@ -91,7 +92,8 @@ impl Events {
         }
     }
 
-    /// Detects the layout. A file is JSON Lines unless it starts with an array or a multi-line object.
+    /// Detects the layout. A file is JSON Lines unless it starts with an array or a multi-line
+    /// object.
     fn look(&mut self) -> Result<Form, String> {
         let first = self.peek()?;
         let text = self.fill()?;

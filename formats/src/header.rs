@@ -1,5 +1,5 @@
-//! Detects a table's header and separator. The header is the first row that contains every mapped column, so titles and
-//! empty rows can precede it.
+//! Detects a table's header and separator. The header is the first row that contains every mapped
+//! column, so titles and empty rows can precede it.
 
 use super::consent::address_channel;
 use super::mapping::Mapping;
@@ -139,7 +139,8 @@ pub(super) fn separator_name(separator: u8) -> String {
     }
 }
 
-/// Finds the one column with this name, falling back to a case-insensitive match. `key` is the flag to mention in errors.
+/// Finds the one column with this name, falling back to a case-insensitive match. `key` is the flag
+/// to mention in errors.
 pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
     let columns = |same: &dyn Fn(&str) -> bool| -> Vec<usize> {
         (0..names.len()).filter(|at| same(&names[*at])).collect()
@@ -169,7 +170,8 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
     }
 }
 
-/// Removes `:text` or `:number` from the names of a mapping's customer and ID columns, and returns them in that order.
+/// Removes `:text` or `:number` from the names of a mapping's customer and ID columns, and returns
+/// them in that order.
 pub(super) fn take_id_forms(mapping: &mut Mapping, names: &[String]) -> Vec<Option<Form>> {
     let customer = mapping.customer.iter_mut().map(|i| &mut i.value);
     let take = |name: &mut String| {
@@ -221,7 +223,8 @@ impl Columns {
             .iter()
             .map(|i| find(&names, "customer", &i.value))
             .collect::<Result<Vec<_>, _>>()?;
-        // Listed columns keep the mapping's spelling, so that journeys find them however the file capitalises them.
+        // Listed columns keep the mapping's spelling, so that journeys find them however the file
+        // capitalises them.
         let listed = |key: &str, list: &[String], form: Form| {
             list.iter()
                 .map(|name| {
@@ -236,8 +239,8 @@ impl Columns {
                 })
                 .collect::<Result<Vec<Field>, String>>()
         };
-        // If the file and the mapping capitalise names differently, unlisted columns follow the mapping too, as journeys
-        // will expect.
+        // If the file and the mapping capitalise names differently, unlisted columns follow the
+        // mapping too, as journeys will expect.
         let case =
             Case::of(mapping).filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));

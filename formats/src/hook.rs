@@ -1,7 +1,8 @@
 //! Converts the requests that other applications send to a hook into signals.
 //!
-//! A hook maps requests with JSON pointers (`pointers`), with a document of expressions ([`Definition`]), or by the rules of
-//! Segment's tracking API ([`segment`]). Each yields one [`Item`] per event, so that a bad event does not fail its batch.
+//! A hook maps requests with JSON pointers (`pointers`), with a document of expressions
+//! ([`Definition`]), or by the rules of Segment's tracking API ([`segment`]). Each yields one
+//! [`Item`] per event, so that a bad event does not fail its batch.
 
 mod decode;
 mod definition;
@@ -36,8 +37,8 @@ use sojourn_proto::v1;
 
 /// The maximum number of events in one request.
 pub const EVENTS: usize = 10_000;
-/// The maximum total size of a request's mapped events and errors. Limiting the body is not enough, because a mapping can
-/// copy one large value into every event.
+/// The maximum total size of a request's mapped events and errors. Limiting the body is not enough,
+/// because a mapping can copy one large value into every event.
 const SIGNAL_BYTES: usize = 16 << 20;
 /// Bytes of an event that are kept to show what went wrong.
 const EXCERPT_BYTES: usize = 1 << 10;
@@ -69,14 +70,16 @@ pub struct Event {
     pub notes: Vec<String>,
     /// The external records, such as orders, to link to or unlink from the event's customer.
     pub links: Vec<Link>,
-    /// The external records that the event concerns. The event, or a copy, is routed to the customer linked to them.
+    /// The external records that the event concerns. The event, or a copy, is routed to the
+    /// customer linked to them.
     pub about: Option<About>,
     /// The person's ID in the sending application, and how it or their address has changed.
     pub person: Option<Person>,
 }
 
 impl Event {
-    /// Gives an event that may be delivered later the time at which it arrived, unless it has its own.
+    /// Gives an event that may be delivered later the time at which it arrived, unless it has its
+    /// own.
     pub fn date(&mut self, arrived_at: i64) {
         if self.signal.time.is_none() {
             (self.signal.time, self.signal.exact_time) = (Some(arrived_at), true);
@@ -104,7 +107,8 @@ pub struct Item {
     pub event: Result<Event, Skip>,
     /// Its opt-outs, complaints and bounces, even if it yields no signal.
     pub opt_outs: Vec<OptOut>,
-    /// The limit that was exceeded, if one kept its opt-outs or consent from being read. The request must then fail.
+    /// The limit that was exceeded, if one kept its opt-outs or consent from being read. The
+    /// request must then fail.
     pub exceeded: Option<String>,
     /// The start of its JSON.
     pub excerpt: String,
@@ -126,8 +130,9 @@ impl Items {
         Items { is_batch, ..Items::default() }
     }
 
-    /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by another hook document. Also
-    /// takes its merges and address changes, which determine whom the opt-outs apply to.
+    /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by
+    /// another hook document. Also takes its merges and address changes, which determine whom the
+    /// opt-outs apply to.
     pub fn replace_opt_outs(&mut self, other: Items) {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
@@ -182,8 +187,8 @@ impl Items {
         Ok(())
     }
 
-    /// Adds an event that exceeded a limit before all its opt-outs were read. It is marked invalid, so that it can be
-    /// replayed.
+    /// Adds an event that exceeded a limit before all its opt-outs were read. It is marked invalid,
+    /// so that it can be replayed.
     fn push_exceeded(
         &mut self,
         why: String,

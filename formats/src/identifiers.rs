@@ -1,8 +1,10 @@
-//! Selects a row's identifiers. An application rarely knows all of a customer's, so blank ones are skipped.
+//! Selects a row's identifiers. An application rarely knows all of a customer's, so blank ones are
+//! skipped.
 
 use sojourn_proto::v1;
 
-/// Reads the identifiers that `is_blank` does not reject. If all are blank, `read` reports why the first is unusable.
+/// Reads the identifiers that `is_blank` does not reject. If all are blank, `read` reports why the
+/// first is unusable.
 pub(crate) fn filled<'m, P: Copy, E>(
     mapped: impl Iterator<Item = (&'m str, P)> + Clone,
     is_blank: impl Fn(P) -> bool,

@@ -1,5 +1,5 @@
-//! Generates IDs for rows that have none. A row gets the same ID regardless of its position or which export it is in,
-//! but identical rows in one file get different IDs.
+//! Generates IDs for rows that have none. A row gets the same ID regardless of its position or
+//! which export it is in, but identical rows in one file get different IDs.
 
 use sha2::Digest as _;
 use std::collections::HashMap;
@@ -13,8 +13,8 @@ pub(super) struct RowIds {
 }
 
 impl RowIds {
-    /// `file` is hashed into every ID. It distinguishes files whose rows have no times, and is empty if identical rows in
-    /// different files should get the same ID.
+    /// `file` is hashed into every ID. It distinguishes files whose rows have no times, and is
+    /// empty if identical rows in different files should get the same ID.
     pub fn new(file: &[&[u8]]) -> RowIds {
         let mut begin = sha2::Sha256::new();
         for part in file {

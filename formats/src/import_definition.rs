@@ -1,10 +1,12 @@
-//! The path definition that an import publishes, so that Path Finder keeps its signals and shows them as in the file.
+//! The path definition that an import publishes, so that Path Finder keeps its signals and shows
+//! them as in the file.
 
 use sojourn_paths::Definition;
 use std::collections::BTreeSet;
 
-/// The text to publish as the definition `name`, so that it covers `types`. Returns `None` if its `published` text
-/// already does. A definition that an import generated is extended; one that someone has edited is never changed.
+/// The text to publish as the definition `name`, so that it covers `types`. Returns `None` if its
+/// `published` text already does. A definition that an import generated is extended; one that
+/// someone has edited is never changed.
 ///
 /// # Errors
 /// The name is not valid, or an edited definition lacks one of the types.

@@ -1,6 +1,7 @@
 //! Reads JSON from other applications without rounding its numbers or letting it exhaust memory.
 //!
-//! A parsed [`Value`] can take a hundred times the memory of its text, so only text that could fit in a signal is parsed.
+//! A parsed [`Value`] can take a hundred times the memory of its text, so only text that could fit
+//! in a signal is parsed.
 
 use super::numbers::keep_digits;
 use serde::Deserializer as _;
@@ -31,7 +32,8 @@ pub(super) fn signal_data(value: &Value) -> String {
     }
 }
 
-/// Counts quotes and punctuation. However the text is indented or escaped, its compact form is at least this long.
+/// Counts quotes and punctuation. However the text is indented or escaped, its compact form is at
+/// least this long.
 pub(super) fn structure_bytes(json: &[u8]) -> usize {
     let mut count = 0;
     let mut quoted = false;

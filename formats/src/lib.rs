@@ -1,6 +1,6 @@
-//! Reads signals from tables (CSV, Excel workbooks and Parquet) and JSON records with a mapping, and from CloudEvents 1.0,
-//! XES and OCEL. Files may have any encoding and may be compressed with gzip, xz or ZIP. Ambiguous input is rejected with
-//! the name of the option that resolves it.
+//! Reads signals from tables (CSV, Excel workbooks and Parquet) and JSON records with a mapping,
+//! and from CloudEvents 1.0, XES and OCEL. Files may have any encoding and may be compressed with
+//! gzip, xz or ZIP. Ambiguous input is rejected with the name of the option that resolves it.
 //! `signal import` and `simulate` both use this module, so they see the same signals.
 //!
 //! An unreadable row is returned with an error, and reading continues with the next row.
@@ -79,7 +79,8 @@ use std::sync::atomic::AtomicU64;
 /// One row of a file.
 #[derive(Debug)]
 pub struct Row {
-    /// The row's number, from 1, not counting the header or empty lines. Rows of empty cells are counted but skipped.
+    /// The row's number, from 1, not counting the header or empty lines. Rows of empty cells are
+    /// counted but skipped.
     pub number: u64,
     /// The line of the file on which it begins, from 1.
     pub line: u64,
@@ -162,13 +163,14 @@ impl OpenError {
 }
 
 impl Reader {
-    /// Opens a file; `-` is the standard input. The format is what the mapping says, else what the name says
-    /// (`.csv`, `.tsv`, `.jsonl`, `.ndjson`, `.json`, `.xes`, `.jsonocel`, `.xmlocel`, each possibly compressed), and for
-    /// `.json` and `.xml` what is in it. Workbooks and Parquet files are recognised by their content. [`ReadSettings`] has
-    /// further options.
+    /// Opens a file; `-` is the standard input. The format is what the mapping says, else what the
+    /// name says (`.csv`, `.tsv`, `.jsonl`, `.ndjson`, `.json`, `.xes`, `.jsonocel`, `.xmlocel`,
+    /// each possibly compressed), and for `.json` and `.xml` what is in it. Workbooks and Parquet
+    /// files are recognised by their content. [`ReadSettings`] has further options.
     ///
     /// # Errors
-    /// When the file cannot be opened, has no known format, is empty, or lacks a column that the mapping names.
+    /// When the file cannot be opened, has no known format, is empty, or lacks a column that the
+    /// mapping names.
     pub fn open(path: &Path, mapping: &Mapping) -> Result<Reader, OpenError> {
         ReadSettings::from(mapping.clone()).open(path)
     }
@@ -311,8 +313,8 @@ impl Reader {
         notes
     }
 
-    /// The signal types read so far whose names had to be changed, with their original names: (`Create_Fine`, `Create
-    /// Fine`).
+    /// The signal types read so far whose names had to be changed, with their original names:
+    /// (`Create_Fine`, `Create Fine`).
     pub fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
         let types = match &self.rows {
             Rows::Csv(rows) => &rows.types,
@@ -333,7 +335,8 @@ impl Reader {
         matches!(self.rows, Rows::Csv(_) | Rows::Records(_))
     }
 
-    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
+    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
+    /// from a new event.
     pub fn are_rows_alike(&self) -> bool {
         match &self.rows {
             Rows::Csv(rows) => rows.are_alike(),
@@ -342,8 +345,8 @@ impl Reader {
         }
     }
 
-    /// Whether a data field holds times. For XES and OCEL logs, this covers the rows read so far, and is tracked only with
-    /// [`ReadSettings::case_attributes`].
+    /// Whether a data field holds times. For XES and OCEL logs, this covers the rows read so far,
+    /// and is tracked only with [`ReadSettings::case_attributes`].
     #[doc(hidden)]
     pub fn is_time_field(&self, name: &str) -> bool {
         match &self.rows {

@@ -1,5 +1,5 @@
-//! Reads events from XES and OCEL logs. The mapping refers to attributes as it does to table columns, and defaults to
-//! the format's standard names.
+//! Reads events from XES and OCEL logs. The mapping refers to attributes as it does to table
+//! columns, and defaults to the format's standard names.
 
 mod fields;
 mod objects;
@@ -74,8 +74,8 @@ impl LogRows {
         LogRows::new(Events::Xes(Xes::new(reader)), mapping, notes)
     }
 
-    /// Reads the log's objects, and starts a second pass for its events, using `reopen` if available. The returned
-    /// [`Opened`] has the byte counter, size and notes of the second pass.
+    /// Reads the log's objects, and starts a second pass for its events, using `reopen` if
+    /// available. The returned [`Opened`] has the byte counter, size and notes of the second pass.
     pub fn ocel(
         opened: Opened,
         reopen: Option<&dyn Fn() -> io::Result<Opened>>,
@@ -126,7 +126,8 @@ impl LogRows {
         })
     }
 
-    /// Returns the next event and the ID generated from its content, which is empty if IDs are not generated.
+    /// Returns the next event and the ID generated from its content, which is empty if IDs are not
+    /// generated.
     fn advance(&mut self) -> Result<Option<(Event, String)>, String> {
         let event = match self.first.take() {
             Some(event) => event,
@@ -165,7 +166,8 @@ impl LogRows {
 
     fn signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {
         let mapping = &self.mapping;
-        // Path reports set `keep_types` and compare names verbatim, so their names are not trimmed or normalised.
+        // Path reports set `keep_types` and compare names verbatim, so their names are not trimmed
+        // or normalised.
         let exact = |key: &str| {
             if mapping.keep_types {
                 filled(event, key).map(Cow::Borrowed)
@@ -175,7 +177,8 @@ impl LogRows {
         };
         let id = match &mapping.id {
             Some(key) => match (name(event, key)?, event.get(key::CASE), &self.events) {
-                // An OCEL event is repeated for each case that it relates to, so each copy needs its own ID.
+                // An OCEL event is repeated for each case that it relates to, so each copy needs
+                // its own ID.
                 (id, Some(case), Events::Ocel(_)) => format!("{id}-{}", names::hash(&case.text)),
                 (id, _, _) => id.into_owned(),
             },

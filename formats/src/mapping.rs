@@ -11,11 +11,13 @@ use sojourn_sdk::Identifier;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
-    /// A table with a header row: delimited text, an Excel workbook (also `xlsx`) or a Parquet file (also `parquet`).
+    /// A table with a header row: delimited text, an Excel workbook (also `xlsx`) or a Parquet file
+    /// (also `parquet`).
     #[value(aliases = ["xlsx", "parquet"])]
     #[serde(alias = "xlsx", alias = "parquet")]
     Csv,
-    /// JSON Lines or a JSON array (also `json`): CloudEvents 1.0, or any records if the mapping names their type.
+    /// JSON Lines or a JSON array (also `json`): CloudEvents 1.0, or any records if the mapping
+    /// names their type.
     #[value(aliases = ["json", "jsonl", "ndjson"])]
     #[serde(alias = "json", alias = "jsonl", alias = "ndjson")]
     Cloudevents,
@@ -76,8 +78,8 @@ pub struct MappingFile {
     /// `NAME=COLUMN`, the customer key first.
     #[serde(default)]
     pub customer: Vec<String>,
-    /// The columns that become signal data; by default, all unmapped columns. Values are text unless the name has a type
-    /// suffix, as in `amount:number` or `due:time`.
+    /// The columns that become signal data; by default, all unmapped columns. Values are text
+    /// unless the name has a type suffix, as in `amount:number` or `due:time`.
     pub data: Option<Vec<String>>,
     /// The columns that become data and hold JSON.
     #[serde(default)]
@@ -87,13 +89,15 @@ pub struct MappingFile {
     pub attributes: Vec<String>,
     /// The column separator: one character, or `tab`. By default, it is detected from the header.
     pub separator: Option<String>,
-    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the quote always works.
+    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the
+    /// quote always works.
     pub escape: Option<String>,
     /// The text encoding, such as `windows-1250`. By default, it is detected.
     pub encoding: Option<String>,
     /// The order of day and month in dates that do not start with the year.
     pub date_order: Option<DateOrder>,
-    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are rejected.
+    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are
+    /// rejected.
     pub decimal_comma: Option<bool>,
 }
 
@@ -106,7 +110,8 @@ pub struct Mapping {
     pub id: Option<String>,
     /// The column that holds the signal's time; `None` to use the time of arrival.
     pub time: Option<String>,
-    /// The column that holds the time of day, if `time` has only the date. The two values are joined with a space.
+    /// The column that holds the time of day, if `time` has only the date. The two values are
+    /// joined with a space.
     pub time_of_day: Option<String>,
     /// The zone of times without an offset.
     pub zone: Option<TimeZone>,
@@ -130,18 +135,22 @@ pub struct Mapping {
     pub attributes: Vec<String>,
     /// The column separator; `None` to detect it from the header.
     pub separator: Option<u8>,
-    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the quote always works.
+    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the
+    /// quote always works.
     pub escape: Option<u8>,
     /// The text encoding; `None` to detect it.
     pub encoding: Option<&'static encoding_rs::Encoding>,
     /// The order of day and month in dates that do not start with the year.
     pub date_order: Option<DateOrder>,
-    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are rejected.
+    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are
+    /// rejected.
     pub decimal_comma: Option<bool>,
-    /// Whether to keep activity names verbatim, as path reports do, instead of converting them to valid signal types.
+    /// Whether to keep activity names verbatim, as path reports do, instead of converting them to
+    /// valid signal types.
     #[doc(hidden)]
     pub keep_types: bool,
-    /// Whether to leave IDs empty when there is no ID column, instead of deriving them from each row's content.
+    /// Whether to leave IDs empty when there is no ID column, instead of deriving them from each
+    /// row's content.
     #[doc(hidden)]
     pub without_ids: bool,
 }
@@ -252,8 +261,9 @@ impl Mapping {
         }
     }
 
-    /// Resolves a local time in the mapping's zone. `letters` is an abbreviation such as `PST` that followed the time. It
-    /// must match the zone, and disambiguates the hour that repeats when clocks go back.
+    /// Resolves a local time in the mapping's zone. `letters` is an abbreviation such as `PST` that
+    /// followed the time. It must match the zone, and disambiguates the hour that repeats when
+    /// clocks go back.
     fn in_zone(&self, local: DateTime, letters: Option<&str>) -> Result<Timestamp, String> {
         let Some(zone) = &self.zone else {
             return Err(match letters {
@@ -299,7 +309,8 @@ impl Mapping {
             self.data_json,
             self.attributes
         );
-        // Newer options are appended only when set, so that existing mappings keep their fingerprints.
+        // Newer options are appended only when set, so that existing mappings keep their
+        // fingerprints.
         if (self.separator, self.encoding, self.date_order) != (None, None, None) {
             text.push_str(&format!(
                 "|{:?}|{:?}|{:?}",

@@ -1,5 +1,5 @@
-//! Finds the columns of a table that hold amounts. The heading must name an amount, and the column's own values must
-//! leave no doubt about their format.
+//! Finds the columns of a table that hold amounts. The heading must name an amount, and the
+//! column's own values must leave no doubt about their format.
 
 use crate::audience::snake_case;
 use crate::header::Field;
@@ -17,8 +17,8 @@ const CODE_WORDS: [&str; 27] = [
 /// Word endings that also indicate a code, as in `postcode` or `Kundennummer`.
 const CODE_ENDINGS: [&str; 7] =
     ["code", "phone", "telefon", "telefono", "number", "nummer", "version"];
-/// Words that mark a column as an amount when they end its heading. Numeric values alone are not enough, because they could
-/// be codes, versions or lists.
+/// Words that mark a column as an amount when they end its heading. Numeric values alone are not
+/// enough, because they could be codes, versions or lists.
 #[rustfmt::skip]
 const MEASURES: [&str; 54] = [
     "amount", "total", "subtotal", "sum", "price", "cost", "revenue", "sales", "value", "spend", "spent", "paid", "fee",
@@ -151,7 +151,8 @@ impl Candidate {
         let mut fits =
             [false, true].map(|comma| !is_code && numbers::json(bare, Some(comma), false).is_ok());
         if fits == [true, true] {
-            // In `0,125` or `0.125`, the separator must be decimal, because a thousands separator never follows a lone 0.
+            // In `0,125` or `0.125`, the separator must be decimal, because a thousands separator
+            // never follows a lone 0.
             let digits = bare.trim_start_matches('-');
             fits = [!digits.starts_with("0,"), !digits.starts_with("0.")];
         }
@@ -173,8 +174,8 @@ impl Candidate {
         self.is_measure && self.numeric * 2 > self.values
     }
 
-    /// Returns `true` if the column uses a decimal comma and `false` for a point. The error is an invalid or ambiguous
-    /// value.
+    /// Returns `true` if the column uses a decimal comma and `false` for a point. The error is an
+    /// invalid or ambiguous value.
     fn mark(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
         match (given, &self.misfits, &self.ambiguous) {
             (Some(comma), misfits, _) => {
@@ -182,8 +183,8 @@ impl Candidate {
             }
             (None, [Some(point), Some(comma)], _) => Err(point.max(comma)),
             (None, [None, None], Some(value)) => Err(value),
-            // A workbook's numeric cells are converted with a decimal point, so they cannot disambiguate a text cell such as
-            // 125.000.
+            // A workbook's numeric cells are converted with a decimal point, so they cannot
+            // disambiguate a text cell such as 125.000.
             (None, [None, _], Some(value)) if is_workbook => Err(value),
             (None, [point, _], _) => Ok(point.is_some()),
         }

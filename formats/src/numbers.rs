@@ -1,5 +1,5 @@
-//! Converts spreadsheet numbers to JSON, such as `1 234,50` to 1234.50. A number is rejected if its digits cannot be
-//! preserved.
+//! Converts spreadsheet numbers to JSON, such as `1 234,50` to 1234.50. A number is rejected if its
+//! digits cannot be preserved.
 
 use std::borrow::Cow;
 
@@ -9,8 +9,9 @@ pub(super) const BLANKS: [char; 7] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'
 const AMBIGUOUS: &str = "could have a thousands separator or three decimals; use --decimal-comma if the decimal \
                          separator is a comma, or --decimal-comma=false if it is a point";
 
-/// Converts a number to JSON. `comma` says whether the decimal separator is a comma, if known. `semicolons` says that the
-/// file is semicolon-separated, which suggests a decimal comma and so makes `1.250` ambiguous.
+/// Converts a number to JSON. `comma` says whether the decimal separator is a comma, if known.
+/// `semicolons` says that the file is semicolon-separated, which suggests a decimal comma and so
+/// makes `1.250` ambiguous.
 pub(super) fn json(
     text: &str,
     comma: Option<bool>,
@@ -73,7 +74,8 @@ pub(super) fn json(
     }
 }
 
-/// Whether the digits are grouped validly: in thousands (`1,234,567`) or in the Indian style (`12,34,567`).
+/// Whether the digits are grouped validly: in thousands (`1,234,567`) or in the Indian style
+/// (`12,34,567`).
 fn are_groups(groups: &[&str]) -> bool {
     let [first, middle @ .., last] = groups else {
         return true;
@@ -82,8 +84,8 @@ fn are_groups(groups: &[&str]) -> bool {
     last.len() == 3 && (1..=3).contains(&first.len()) && (all(3) || first.len() < 3 && all(2))
 }
 
-/// Quotes the integers in a JSON text that do not fit in an `i64`. Parsing could otherwise round them, and give two
-/// customers the same ID.
+/// Quotes the integers in a JSON text that do not fit in an `i64`. Parsing could otherwise round
+/// them, and give two customers the same ID.
 #[doc(hidden)]
 pub fn keep_digits(json: &[u8]) -> Cow<'_, [u8]> {
     let mut kept: Vec<u8> = Vec::new();

@@ -7,10 +7,12 @@ use sojourn_proto::v1;
 use sojourn_sdk::Identifier;
 use sojourn_sdk::internal::kind_of;
 
-/// The extension attribute that identifies the customer, as in `email=ada@example.com`. Without it, `subject` is used.
+/// The extension attribute that identifies the customer, as in `email=ada@example.com`. Without it,
+/// `subject` is used.
 const CUSTOMER: &str = "customer";
 
-/// Converts the JSON text of a CloudEvent 1.0 to a signal. Whole numbers beyond 64 bits become strings.
+/// Converts the JSON text of a CloudEvent 1.0 to a signal. Whole numbers beyond 64 bits become
+/// strings.
 ///
 /// # Errors
 /// Names the attribute that is missing or invalid.
@@ -19,8 +21,8 @@ pub fn cloud_event_from_json(event: &str) -> Result<v1::Signal, RowError> {
     cloud_event(event.map_err(|why| RowError::new("", format!("the event is {why}")))?)
 }
 
-/// Converts a parsed CloudEvent 1.0 to a signal. Parsing rounds whole numbers beyond 64 bits, so prefer
-/// [`cloud_event_from_json`] when the text is available.
+/// Converts a parsed CloudEvent 1.0 to a signal. Parsing rounds whole numbers beyond 64 bits, so
+/// prefer [`cloud_event_from_json`] when the text is available.
 ///
 /// # Errors
 /// Names the attribute that is missing or invalid.

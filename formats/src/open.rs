@@ -1,4 +1,5 @@
-//! Opens a file as a UTF-8 stream, counting the bytes read, unpacking it and decoding other encodings.
+//! Opens a file as a UTF-8 stream, counting the bytes read, unpacking it and decoding other
+//! encodings.
 
 use super::encoding::Decoded;
 use super::notes::Notes;
@@ -10,7 +11,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The most bytes in a file that is read whole, before and after unpacking. No request to a server can be larger.
+/// The most bytes in a file that is read whole, before and after unpacking. No request to a server
+/// can be larger.
 const TEXT_BYTES: u64 = 16 << 20;
 
 /// An opened file.
@@ -106,10 +108,12 @@ fn decode(
     Ok(Opened { reader, read, size, notes, contents })
 }
 
-/// Reads a whole text file, such as a mapping or a journey. It must be UTF-8, or UTF-16 with a byte order mark.
+/// Reads a whole text file, such as a mapping or a journey. It must be UTF-8, or UTF-16 with a byte
+/// order mark.
 ///
 /// # Errors
-/// The file cannot be read, is not text, or is larger than 16 MiB. A pipe or compressed file is read only up to that limit.
+/// The file cannot be read, is not text, or is larger than 16 MiB. A pipe or compressed file is
+/// read only up to that limit.
 pub fn read_text(path: &Path) -> io::Result<String> {
     let raw = if path.as_os_str() == "-" {
         read_whole(io::stdin(), None)?

@@ -1,4 +1,5 @@
-//! Notices an order export with a row per item. Without an ID column, each of those rows counts as another order.
+//! Notices an order export with a row per item. Without an ID column, each of those rows counts as
+//! another order.
 
 use crate::values::{fold, squash};
 use sojourn_sdk::Signal;
@@ -80,8 +81,8 @@ impl OrderItems {
             1 => format!("line {line} repeats"),
             rows => format!("{rows} rows, the first on line {line}, repeat"),
         };
-        // Suggest the order number as the ID only if each order has one event. Otherwise, later events such as its delivery
-        // would be dropped as duplicates.
+        // Suggest the order number as the ID only if each order has one event. Otherwise, later
+        // events such as its delivery would be dropped as duplicates.
         let advice = if self.orders.len() == self.events.len() {
             format!(
                 "rows that have already been imported would count again under another ID, but to count only the first \

@@ -6,9 +6,11 @@ use sojourn_journey::linking::Settings;
 use sojourn_sdk::Signal;
 use std::collections::HashMap;
 
-/// Identifiers that are connected, by appearing in one row or by leading to one customer on a server.
+/// Identifiers that are connected, by appearing in one row or by leading to one customer on a
+/// server.
 ///
-/// A group ignores conflicts, so it may hold several customers, but no customer's rows are in two groups.
+/// A group ignores conflicts, so it may hold several customers, but no customer's rows are in two
+/// groups.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct People {
@@ -33,7 +35,8 @@ impl People {
         People { settings, nodes }
     }
 
-    /// A signal's identifiers that take part in linking, strongest first. Empty if it links nothing.
+    /// A signal's identifiers that take part in linking, strongest first. Empty if it links
+    /// nothing.
     pub fn identifiers(&self, signal: &Signal) -> Vec<Identifier> {
         let sent =
             signal.wire.identifiers.iter().filter_map(|i| Identifier::new(&i.name, &i.value).ok());

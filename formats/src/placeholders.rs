@@ -1,4 +1,5 @@
-//! Handles identifiers that stand for "unknown", which would otherwise turn all anonymous rows into one customer.
+//! Handles identifiers that stand for "unknown", which would otherwise turn all anonymous rows into
+//! one customer.
 
 use super::RowError;
 use sojourn_sdk::Signal;
@@ -38,7 +39,8 @@ impl Placeholders {
         Placeholders { missing: missing.to_vec(), rows: BTreeMap::new() }
     }
 
-    /// Drops the identifiers that were declared missing, and counts those that look as if they should be.
+    /// Drops the identifiers that were declared missing, and counts those that look as if they
+    /// should be.
     pub fn check(&mut self, mut signal: Signal) -> Result<Signal, RowError> {
         let identifiers = &mut signal.wire.identifiers;
         let had_any = !identifiers.is_empty();

@@ -1,5 +1,6 @@
-//! Presets: data files that describe how to connect an application, with a hook for its webhooks and an endpoint for its
-//! API. The built-in ones are in this crate's `presets` directory, and docs/connect/integrations.md describes the format.
+//! Presets: data files that describe how to connect an application, with a hook for its webhooks
+//! and an endpoint for its API. The built-in ones are in this crate's `presets` directory, and
+//! docs/connect/integrations.md describes the format.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -90,7 +91,8 @@ pub struct Setting {
     pub description: String,
     /// Its default, which may refer to earlier settings. Without one, the setting is required.
     pub default: Option<String>,
-    /// A well-formed sample value, for a required setting whose format the hook or endpoint document validates.
+    /// A well-formed sample value, for a required setting whose format the hook or endpoint
+    /// document validates.
     pub example: Option<String>,
 }
 
@@ -120,7 +122,8 @@ pub struct Preset {
     pub signals: Vec<SignalType>,
 }
 
-/// The values of a preset's placeholders. A value is an error if it needs a setting that was not given.
+/// The values of a preset's placeholders. A value is an error if it needs a setting that was not
+/// given.
 #[derive(Clone, Debug, Default)]
 pub struct Values(BTreeMap<String, Result<String, String>>);
 
@@ -136,8 +139,8 @@ impl Files {
         BUILT_IN.iter().map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
     }
 
-    /// Keeps the installed version's rule for identifying customers when a built-in preset is updated, because existing
-    /// executions are keyed by those identifiers.
+    /// Keeps the installed version's rule for identifying customers when a built-in preset is
+    /// updated, because existing executions are keyed by those identifiers.
     pub fn keep_identifiers(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE) {
             self.hook = self.hook.replace(BARE_PHONE, PREFIXED_PHONE);
@@ -187,7 +190,8 @@ fn parse<T: DeserializeOwned>(file: &str, text: &str) -> Result<T, String> {
 }
 
 impl Preset {
-    /// Parses the manifest and the list of signals. The other files can only be parsed once their settings are filled in.
+    /// Parses the manifest and the list of signals. The other files can only be parsed once their
+    /// settings are filled in.
     ///
     /// # Errors
     /// A file is too large or not valid.
@@ -217,7 +221,8 @@ impl Preset {
         Ok(Preset { files, manifest, signals })
     }
 
-    /// Combines the given settings with the defaults. A non-empty `url` replaces the preset's base URL.
+    /// Combines the given settings with the defaults. A non-empty `url` replaces the preset's base
+    /// URL.
     ///
     /// # Errors
     /// A setting is unknown, or its value is not allowed.
@@ -291,7 +296,8 @@ impl Preset {
     }
 }
 
-/// Values are inserted into YAML and expressions as text, so they may contain nothing that has a meaning there.
+/// Values are inserted into YAML and expressions as text, so they may contain nothing that has a
+/// meaning there.
 fn check_value(name: &str, value: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-:/@+=".contains(c);
     if value.len() > VALUE_BYTES || !value.chars().all(is_allowed) {
@@ -311,7 +317,8 @@ impl Values {
         self.fill("${url}")
     }
 
-    /// Replaces each `${name}` in a file, and uncomments the text after `# If name is set: ` unless that setting is empty.
+    /// Replaces each `${name}` in a file, and uncomments the text after `# If name is set: ` unless
+    /// that setting is empty.
     ///
     /// # Errors
     /// A placeholder is unknown, or needs a setting that was not given.

@@ -1,4 +1,5 @@
-//! Reads JSON records of any shape. The mapping names their fields, including nested ones, as it names a table's columns.
+//! Reads JSON records of any shape. The mapping names their fields, including nested ones, as it
+//! names a table's columns.
 
 pub(super) mod path;
 pub(super) mod table;
@@ -31,7 +32,8 @@ const WRAPPER_DEPTH: usize = 3;
 /// A record, or why the text is not one.
 type Record = Result<Value, String>;
 
-/// The objects of a file. An object that only wraps a list of records, as API responses do, yields those records.
+/// The objects of a file. An object that only wraps a list of records, as API responses do, yields
+/// those records.
 pub(super) struct Records {
     events: Events,
     /// A field that every record has, if one is known.
@@ -78,8 +80,8 @@ impl Records {
                 items.iter().take(100).filter_map(|item| parse(item.get().as_bytes()).ok());
             let are_records = match self.field {
                 Some(_) => first.any(|record| self.has_field(&record)),
-                // With no known field to look for, accept a list that takes up over three quarters of the text, unless it
-                // holds key-value pairs.
+                // With no known field to look for, accept a list that takes up over three quarters
+                // of the text, unless it holds key-value pairs.
                 None => {
                     member.len() * 4 > self.events.text().len() * 3
                         && first.next().is_some_and(|record| record.get("key").is_none())
@@ -130,7 +132,8 @@ impl RecordRows {
         }
         let mut fields = Vec::new();
         if let Some(Ok(first)) = &first {
-            // Truncate the paths to bound memory: thousands of fields can share one huge parent key.
+            // Truncate the paths to bound memory: thousands of fields can share one huge parent
+            // key.
             path::leaves(first, "", &mut |path, _| {
                 fields.push(String::from_iter(path.chars().take(200)));
             });
@@ -165,7 +168,8 @@ impl RecordRows {
         })
     }
 
-    /// Whether records have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
+    /// Whether records have neither an ID nor a time, so that a repeat in another file cannot be
+    /// told from a new event.
     pub fn are_alike(&self) -> bool {
         self.settings.id.is_none() && self.settings.time.is_none()
     }
@@ -349,7 +353,8 @@ fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Val
     Ok(attributes)
 }
 
-/// Data keeps the record's nesting. By default, it has every field that is not mapped to something else.
+/// Data keeps the record's nesting. By default, it has every field that is not mapped to something
+/// else.
 fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>, RowError> {
     let listed = settings.data.iter().flatten().filter(|name| !settings.data_json.contains(name));
     let json = settings.data_json.iter().map(|name| (name.as_str(), Some(Form::Json)));

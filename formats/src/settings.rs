@@ -36,19 +36,23 @@ pub struct ReadSettings {
     pub mapping: Mapping,
     /// The sheet of a workbook, or the file in a ZIP archive.
     pub sheet: Option<String>,
-    /// For a table with a date column per stage: `COLUMN`, `ACTIVITY=COLUMN`, or a pattern whose `*` matches the activity.
+    /// For a table with a date column per stage: `COLUMN`, `ACTIVITY=COLUMN`, or a pattern whose
+    /// `*` matches the activity.
     pub stage_columns: Vec<String>,
     /// Values that count as empty, such as `NULL`.
     pub missing: Vec<String>,
-    /// The most bytes that a compressed file may expand to, in addition to the limit relative to its size.
+    /// The most bytes that a compressed file may expand to, in addition to the limit relative to
+    /// its size.
     pub max_bytes: Option<u64>,
     /// The signal types of activity names. Files that are read with the same settings share them.
     pub type_names: TypeNames,
     /// Whether the attributes of an event log's cases become signal data, with the prefix `case:`.
     pub case_attributes: bool,
-    /// How to read consent columns, as [`ConsentAnswers::parse`](crate::ConsentAnswers::parse) takes it.
+    /// How to read consent columns, as [`ConsentAnswers::parse`](crate::ConsentAnswers::parse)
+    /// takes it.
     pub consent_answers: Vec<String>,
-    /// Whether a table's data columns become numbers if they hold unambiguous amounts. The file is then read twice.
+    /// Whether a table's data columns become numbers if they hold unambiguous amounts. The file is
+    /// then read twice.
     pub detect_numbers: bool,
     /// The columns that `detect_numbers` leaves as text.
     pub text_columns: Vec<String>,
@@ -57,7 +61,8 @@ pub struct ReadSettings {
     pub(crate) consent: Option<SignalConsent>,
     /// The path of the file being read, since files in different folders can have the same name.
     pub(crate) path: Option<String>,
-    /// Whether to parse only each row's activity, skipping its customer, time and data. Used for preliminary scans.
+    /// Whether to parse only each row's activity, skipping its customer, time and data. Used for
+    /// preliminary scans.
     pub(crate) activities_only: bool,
 }
 
@@ -121,7 +126,8 @@ impl ReadSettings {
                     | "text_columns"
             )
         });
-        // Parse the original text if no keys were removed, because errors from a `toml::Table` have no line numbers.
+        // Parse the original text if no keys were removed, because errors from a `toml::Table` have
+        // no line numbers.
         let file = if table.len() == keys { toml::from_str(text) } else { table.try_into() };
         let settings = ReadSettings {
             sheet,
@@ -176,7 +182,8 @@ impl ReadSettings {
                 let text = "--detect-numbers cannot read a pipe twice; name the columns, as in --data amount:number";
                 return Err(OpenError::Mapping(text.to_owned()));
             }
-            // Clones of these settings share the cache but may map different columns, so the key includes the fingerprint.
+            // Clones of these settings share the cache but may map different columns, so the key
+            // includes the fingerprint.
             let file = format!("{:?}|{}", self.path, self.fingerprint());
             let detect = || -> Result<NumberColumns, OpenError> {
                 let survey = self.for_survey().read_sheet(name, true, open)?;
@@ -267,7 +274,8 @@ impl ReadSettings {
         format_by_extension(&name)
     }
 
-    /// Whether a JSON file starts with a CloudEvent. A file that cannot be read twice is assumed to.
+    /// Whether a JSON file starts with a CloudEvent. A file that cannot be read twice is assumed
+    /// to.
     #[doc(hidden)]
     pub fn holds_cloud_events(&self, path: &Path) -> bool {
         let opened = path.is_file().then(|| open::open_with(path, self.encoding, &self.options()));
@@ -278,24 +286,27 @@ impl ReadSettings {
         first.ok().flatten().as_ref().is_none_or(records::is_cloud_event)
     }
 
-    /// Assigns types to the activities of these files in advance, so that the order of rows does not decide which of
-    /// `Pro` and `Pro+` gets the type `Pro`. Errors are left for the actual reading to report.
+    /// Assigns types to the activities of these files in advance, so that the order of rows does
+    /// not decide which of `Pro` and `Pro+` gets the type `Pro`. Errors are left for the actual
+    /// reading to report.
     pub fn survey(&self, files: &[PathBuf]) {
         self.type_names.assign_all(self.activities(files));
     }
 
-    /// Turns on the reading of consent columns, and checks these files in advance. Rows that refuse messages then get the
-    /// attribute `unsubscribed`, and the result has the opt-outs to record.
+    /// Turns on the reading of consent columns, and checks these files in advance. Rows that refuse
+    /// messages then get the attribute `unsubscribed`, and the result has the opt-outs to record.
     ///
     /// # Errors
-    /// A column looks like consent but is not understood, or one of the `consent_answers` is not valid.
+    /// A column looks like consent but is not understood, or one of the `consent_answers` is not
+    /// valid.
     pub fn read_consent(&mut self, files: &[PathBuf]) -> Result<SignalConsent, OpenError> {
         let consent = SignalConsent::new(&self.consent_answers).map_err(OpenError::Mapping)?;
         consent.survey(self, files)?;
         Ok(self.consent.insert(consent).clone())
     }
 
-    /// The distinct activities in the regular files among `files`, in the order in which they first appear.
+    /// The distinct activities in the regular files among `files`, in the order in which they first
+    /// appear.
     pub fn activities(&self, files: &[PathBuf]) -> Vec<String> {
         let files = files.iter().filter(|path| path.is_file());
         let settings = self.for_survey();
@@ -355,7 +366,8 @@ impl ReadSettings {
     }
 }
 
-/// Rejects a directory, with advice on naming its files. Spark, DuckDB and polars write a table as a directory of parts.
+/// Rejects a directory, with advice on naming its files. Spark, DuckDB and polars write a table as
+/// a directory of parts.
 fn check_not_directory(path: &Path) -> Result<(), String> {
     if !path.is_dir() {
         return Ok(());
@@ -377,7 +389,8 @@ fn check_not_directory(path: &Path) -> Result<(), String> {
 /// The survey of an upload stops after this many activities, which is more than a server accepts.
 const UPLOAD_ACTIVITIES: usize = 8_192;
 
-/// Many APIs wrap their records in `{"events": […]}` too, so JSON must also have a key that is particular to OCEL.
+/// Many APIs wrap their records in `{"events": […]}` too, so JSON must also have a key that is
+/// particular to OCEL.
 fn is_ocel(start: &[u8]) -> bool {
     const KEYS: [&str; 5] =
         ["\"objects\"", "\"objectTypes\"", "\"eventTypes\"", "\"relationships\"", "\"ocel:"];

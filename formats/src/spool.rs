@@ -1,5 +1,5 @@
-//! Buffers all rows and returns them in time order or file order, optionally grouped by customer. Rows beyond a memory
-//! limit spill to temporary files.
+//! Buffers all rows and returns them in time order or file order, optionally grouped by customer.
+//! Rows beyond a memory limit spill to temporary files.
 
 use super::course::Course;
 use super::ids::is_derived;
@@ -18,18 +18,20 @@ use std::sync::Arc;
 /// Rows spill to a temporary file once they take this many bytes of memory.
 const MEMORY: usize = 48 << 20;
 
-/// A bit set in [`RowPlace::order`] if a row repeats an earlier row's ID. The repeat then sorts after the original, even
-/// when rows with equal times are reversed.
+/// A bit set in [`RowPlace::order`] if a row repeats an earlier row's ID. The repeat then sorts
+/// after the original, even when rows with equal times are reversed.
 const REPEAT: u64 = 1 << 63;
 
-/// An external merge sort for rows. Add them with [`Spool::push`], and read them back with [`Spool::rows`].
+/// An external merge sort for rows. Add them with [`Spool::push`], and read them back with
+/// [`Spool::rows`].
 #[doc(hidden)]
 pub struct Spool {
     by_time: bool,
     by_customer: bool,
     people: Option<Arc<People>>,
     course: Course,
-    /// The sort time of the previous row. When keeping file order, this is the latest time seen so far.
+    /// The sort time of the previous row. When keeping file order, this is the latest time seen so
+    /// far.
     time: i64,
     latest: i64,
     count: u64,
@@ -38,11 +40,11 @@ pub struct Spool {
     places: Vec<(RowPlace, Range)>,
     /// The sorted runs that have spilled to disk.
     parts: Vec<File>,
-    /// Whether to reverse rows with equal times, because the file is newest first. Fixed by the first sort, so that all runs
-    /// agree.
+    /// Whether to reverse rows with equal times, because the file is newest first. Fixed by the
+    /// first sort, so that all runs agree.
     turned: Option<bool>,
-    /// The time of the first row with each ID. Repeats are sorted at that time too, so that deduplication still keeps the
-    /// row that came first in the file.
+    /// The time of the first row with each ID. Repeats are sorted at that time too, so that
+    /// deduplication still keeps the row that came first in the file.
     first_times: HashMap<u64, i64>,
     memory: usize,
 }
@@ -72,8 +74,8 @@ pub struct Next {
 }
 
 impl Spool {
-    /// Sorts rows by time if `by_time` is set, and otherwise keeps file order. A row without a time inherits the previous
-    /// row's.
+    /// Sorts rows by time if `by_time` is set, and otherwise keeps file order. A row without a time
+    /// inherits the previous row's.
     pub fn new(by_time: bool) -> Spool {
         Spool {
             by_time,
@@ -98,7 +100,8 @@ impl Spool {
         self
     }
 
-    /// Never reverses equal times if the rows come from a table with stage columns, where the columns give their order.
+    /// Never reverses equal times if the rows come from a table with stage columns, where the
+    /// columns give their order.
     pub fn with_stage_columns(mut self, columns: &[String]) -> Spool {
         if !columns.is_empty() {
             self.turned = Some(false);
@@ -146,7 +149,8 @@ impl Spool {
         Ok(())
     }
 
-    /// Whether rows are sorted by time, and an earlier one has this signal's customer, source and ID.
+    /// Whether rows are sorted by time, and an earlier one has this signal's customer, source and
+    /// ID.
     pub fn has_id_of(&self, signal: &Signal) -> bool {
         self.id_of(signal).is_some_and(|id| self.first_times.contains_key(&id))
     }
@@ -350,8 +354,8 @@ fn of_temporary_files(e: io::Error) -> io::Error {
     )
 }
 
-/// Encodes a row as its file index, number, line and a validity byte. A valid row continues with its signal, and an invalid
-/// one with the length-prefixed column name and the error message.
+/// Encodes a row as its file index, number, line and a validity byte. A valid row continues with
+/// its signal, and an invalid one with the length-prefixed column name and the error message.
 fn write(file: u32, row: &Row, text: &mut Vec<u8>) {
     text.extend_from_slice(&u64::from(file).to_le_bytes());
     text.extend_from_slice(&row.number.to_le_bytes());

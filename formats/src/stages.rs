@@ -8,7 +8,8 @@ pub(super) struct Stage {
     pub activity: String,
 }
 
-/// Resolves `COLUMN`, `ACTIVITY=COLUMN` and patterns such as `Date entered *`. The first mention of a column counts.
+/// Resolves `COLUMN`, `ACTIVITY=COLUMN` and patterns such as `Date entered *`. The first mention of
+/// a column counts.
 pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>, String> {
     let mut stages: Vec<Stage> = Vec::new();
     for text in wanted {

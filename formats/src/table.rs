@@ -1,5 +1,6 @@
-//! The one reader of delimited text. Signals, contacts and suppressions differ only in how they choose a separator and a
-//! header from the [`Preamble`]; [`Rows`] then splits the text for all of them.
+//! The one reader of delimited text. Signals, contacts and suppressions differ only in how they
+//! choose a separator and a header from the [`Preamble`]; [`Rows`] then splits the text for all of
+//! them.
 
 pub(crate) mod list;
 mod quotes;
@@ -19,7 +20,8 @@ const PREAMBLE_BYTES: usize = 2 << 20;
 /// The number of cells per row that are used to score a candidate separator.
 const SAMPLE_CELLS: usize = 1_000;
 
-/// The start of a table. Rows are read on demand, so that a pipe need not supply more than its header.
+/// The start of a table. Rows are read on demand, so that a pipe need not supply more than its
+/// header.
 pub(crate) struct Preamble {
     text: Stream,
     bytes: Vec<u8>,
@@ -71,8 +73,8 @@ impl Preamble {
         Ok(rows.record)
     }
 
-    /// The first cells of the rows that have been read. Damaged rows count too, or a wrong separator that hides the damage
-    /// would fit best.
+    /// The first cells of the rows that have been read. Damaged rows count too, or a wrong
+    /// separator that hides the damage would fit best.
     pub fn sample(&self, separator: u8) -> Vec<ByteRecord> {
         let rows = self.rows.iter().filter_map(|(_, range)| {
             let reader = reader(&self.bytes[range.clone()], separator, self.escape);
@@ -99,7 +101,8 @@ impl Preamble {
         Rows::new(Box::new(read.chain(self.text)), separator, self.escape, line)
     }
 
-    /// Appends a row and its line end to `bytes`. The separator is not known yet, so a quote may follow any of them.
+    /// Appends a row and its line end to `bytes`. The separator is not known yet, so a quote may
+    /// follow any of them.
     fn read_row(&mut self) -> io::Result<()> {
         let mut is_quoted = false;
         let mut may_open = true;

@@ -1,5 +1,6 @@
-//! Unwraps compressed files and archives, and converts workbooks and Parquet files to CSV, so that every reader works on
-//! a stream of text. Formats are recognised by their first bytes, whatever the file is called.
+//! Unwraps compressed files and archives, and converts workbooks and Parquet files to CSV, so that
+//! every reader works on a stream of text. Formats are recognised by their first bytes, whatever
+//! the file is called.
 
 mod archive;
 mod deadline;
@@ -27,7 +28,8 @@ use std::sync::{Arc, OnceLock};
 pub(super) const BUFFER: usize = 256 << 10;
 /// How many archives and compressions may be nested.
 const LAYERS: usize = 3;
-/// A file may expand to this many bytes, plus [`EXPANSION`] times its size. Gzip alone cannot exceed that.
+/// A file may expand to this many bytes, plus [`EXPANSION`] times its size. Gzip alone cannot
+/// exceed that.
 const FREE_BYTES: u64 = 64 << 20;
 const EXPANSION: u64 = 2_000;
 /// The most bytes that an upload may expand to.
@@ -38,7 +40,8 @@ const XZ_MEMORY_KIB: u32 = 129 << 10;
 const GZIP: &[u8] = b"\x1f\x8b";
 const XZ: &[u8] = b"\xfd7zXZ\0";
 const ZIP: [&[u8]; 2] = [b"PK\x03\x04", b"PK\x05\x06"];
-/// The last byte starts a page header or the footer, which sets the file apart from text that starts with `PAR1`.
+/// The last byte starts a page header or the footer, which sets the file apart from text that
+/// starts with `PAR1`.
 const PARQUET: &[u8] = b"PAR1\x15";
 const UNSUPPORTED: [(&[u8], &str); 5] = [
     (
@@ -81,7 +84,8 @@ pub(super) struct Contents {
     pub entry: Option<String>,
     /// Whether the text is CSV that was converted from a workbook or Parquet.
     pub is_table: bool,
-    /// Whether it came from a workbook, and so may have [cells without a value](crate::cells::is_unavailable).
+    /// Whether it came from a workbook, and so may have [cells without a
+    /// value](crate::cells::is_unavailable).
     pub is_workbook: bool,
     /// The column types of a Parquet file. They are set before its first byte is returned.
     pub forms: Arc<OnceLock<Vec<Form>>>,
@@ -146,8 +150,8 @@ impl<R: Read> Read for Limited<R> {
 }
 
 impl Unpacker {
-    /// Removes all layers of compression and archiving from `stream`. `source` gives random access to the same bytes, if
-    /// available.
+    /// Removes all layers of compression and archiving from `stream`. `source` gives random access
+    /// to the same bytes, if available.
     pub fn unpack(&mut self, mut stream: Stream, mut source: Option<Source>) -> io::Result<Stream> {
         for _ in 0..=LAYERS {
             let start = stream.fill_buf()?;

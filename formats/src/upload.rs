@@ -1,4 +1,5 @@
-//! Event logs that are uploaded to a server: lists their columns, proposes a mapping, and reads them with it.
+//! Event logs that are uploaded to a server: lists their columns, proposes a mapping, and reads
+//! them with it.
 
 mod columns;
 mod propose;
@@ -28,7 +29,8 @@ impl LogUpload {
         LogUpload { name: name.to_owned(), bytes }
     }
 
-    /// Fills in a preview's format, sheets, columns and mapping, and opens the file with that mapping.
+    /// Fills in a preview's format, sheets, columns and mapping, and opens the file with that
+    /// mapping.
     ///
     /// # Errors
     /// The file cannot be read, or the mapping is incomplete or does not fit it.

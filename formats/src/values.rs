@@ -14,8 +14,9 @@ pub(super) fn is_unknown_number(text: &str) -> bool {
     NOT_A_NUMBER.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
-/// Converts a cell of the column `name` to JSON of the type `form`. Returns `None` for a placeholder number or date.
-/// `semicolons` says that the file is semicolon-separated; see [`numbers::json`].
+/// Converts a cell of the column `name` to JSON of the type `form`. Returns `None` for a
+/// placeholder number or date. `semicolons` says that the file is semicolon-separated; see
+/// [`numbers::json`].
 pub(super) fn json(
     mapping: &Mapping,
     name: &str,
@@ -44,7 +45,8 @@ pub(super) fn json(
     }))
 }
 
-/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the precomposed letter.
+/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the
+/// precomposed letter.
 pub(super) fn composed(text: &str) -> Cow<'_, str> {
     if text.is_ascii() || is_nfc(text) {
         Cow::Borrowed(text)

@@ -1,5 +1,6 @@
-//! IDs that a data frame has written as floating point: pandas writes `1001.0` once a column has a gap, and R writes
-//! `1e+05`. They keep their spelling unless the user asks for numbers, because earlier imports have stored it.
+//! IDs that a data frame has written as floating point: pandas writes `1001.0` once a column has a
+//! gap, and R writes `1e+05`. They keep their spelling unless the user asks for numbers, because
+//! earlier imports have stored it.
 
 use crate::cells::{self, LOSSY_DOUBLE};
 use crate::header::Form;
@@ -48,8 +49,8 @@ pub(crate) struct IdColumn {
 }
 
 impl IdColumn {
-    /// Builds an entry for each column index and type suffix in `uses`. If a column is mapped twice, a suffix on either use
-    /// applies to both, and conflicting suffixes are an error.
+    /// Builds an entry for each column index and type suffix in `uses`. If a column is mapped
+    /// twice, a suffix on either use applies to both, and conflicting suffixes are an error.
     pub fn list(uses: &[(usize, Option<Form>)], names: &[String]) -> Result<Vec<IdColumn>, String> {
         let column = |&(index, _): &(usize, Option<Form>)| {
             let mut forms =

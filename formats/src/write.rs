@@ -183,7 +183,8 @@ impl<W: Write + Send> TableWriter<W> {
         })
     }
 
-    /// Completes and flushes the file. Returns notes for the user about values that the format could not hold unchanged.
+    /// Completes and flushes the file. Returns notes for the user about values that the format
+    /// could not hold unchanged.
     ///
     /// # Errors
     /// The output cannot be written.

@@ -1,5 +1,5 @@
-//! Measures `decide` for a signal that causes a move, one that does not, and one that changes a fact in a condition. Also
-//! measures applying the events of the move.
+//! Measures `decide` for a signal that causes a move, one that does not, and one that changes a
+//! fact in a condition. Also measures applying the events of the move.
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
 use sojourn_journey::customers::customer::Customer;

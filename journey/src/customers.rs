@@ -1,4 +1,5 @@
-//! The rules for one customer: their record, entries, audiences and merges, and when they may be contacted.
+//! The rules for one customer: their record, entries, audiences and merges, and when they may be
+//! contacted.
 
 pub mod activity;
 pub mod address;

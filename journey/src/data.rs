@@ -1,5 +1,5 @@
-//! Basic types such as signals, identifiers and times. All but `reading` are available to clients that build without
-//! the `rules` feature.
+//! Basic types such as signals, identifiers and times. All but `reading` are available to clients
+//! that build without the `rules` feature.
 
 pub mod draw;
 pub mod id_text;

@@ -1,4 +1,5 @@
-//! The rules for one execution: `decide` turns an input into events, and `evolve` applies them to the state.
+//! The rules for one execution: `decide` turns an input into events, and `evolve` applies them to
+//! the state.
 
 pub mod decide;
 pub mod enter;

@@ -1,13 +1,15 @@
-//! Features that an earlier release cannot read or would apply differently, and the feature level each one needs.
+//! Features that an earlier release cannot read or would apply differently, and the feature level
+//! each one needs.
 //!
-//! A cluster's level never falls, and every node in it supports that level. Code may therefore store or decide something
-//! new as soon as the level has reached the feature's [`Feature::min_level`].
+//! A cluster's level never falls, and every node in it supports that level. Code may therefore
+//! store or decide something new as soon as the level has reached the feature's
+//! [`Feature::min_level`].
 
 /// The highest feature level that this build supports. New clusters start at it.
 pub const NEWEST_LEVEL: u32 = 11;
 
-/// The last level that a cluster reaches automatically, once all of its nodes support it. Later levels are stored in the
-/// catalog by `sojourn cluster upgrade --finish`.
+/// The last level that a cluster reaches automatically, once all of its nodes support it. Later
+/// levels are stored in the catalog by `sojourn cluster upgrade --finish`.
 pub const LAST_AUTOMATIC_LEVEL: u32 = 7;
 
 /// A capability that every node must support before any node uses it.
@@ -45,7 +47,8 @@ pub enum Feature {
     DisabledEndpoints,
     /// Backups that are encrypted with a key file.
     EncryptedBackups,
-    /// Retention periods for inactive customers, and the time of last activity that is kept for evicted records.
+    /// Retention periods for inactive customers, and the time of last activity that is kept for
+    /// evicted records.
     CustomerRetention,
     /// The restriction of downloads to `customers.download`.
     RestrictedDownloads,
@@ -121,7 +124,8 @@ pub enum Feature {
     ErasureReview,
     /// The filter that selects the executions that a batch changed.
     BatchSelection,
-    /// Inheriting trigger progress and experiments in a merge, and recording whether each run timed out.
+    /// Inheriting trigger progress and experiments in a merge, and recording whether each run timed
+    /// out.
     MergeInheritance,
     /// Experiment assignments that store their own goal, and the `Credited` event.
     ExperimentGoals,
@@ -133,7 +137,8 @@ pub enum Feature {
     HistoryWake,
     /// Migrations that update pending actions and the goals of assignments.
     MigratedActions,
-    /// Recording the newest action with each `await` name, so that the results of older ones are ignored.
+    /// Recording the newest action with each `await` name, so that the results of older ones are
+    /// ignored.
     NewestResult,
     /// Actions that could not be rendered and are kept for a retry.
     UnrenderedActions,
@@ -145,11 +150,13 @@ pub enum Feature {
     ConsentLog,
     /// The hold on timers and messages after a restore.
     RestoreHold,
-    /// Keeping pauses, sent broadcasts and revoked access across a restore, and the restore's report.
+    /// Keeping pauses, sent broadcasts and revoked access across a restore, and the restore's
+    /// report.
     CarriedStops,
     /// Encrypted links in emails.
     SealedLinks,
-    /// Lists of `suppress` rules in hook documents, and the rule `unsubscribed` of endpoint operations.
+    /// Lists of `suppress` rules in hook documents, and the rule `unsubscribed` of endpoint
+    /// operations.
     OptOutRules,
     /// Hooks that verify HMAC-SHA512, RSA, Ed25519, Amazon SNS or Basic authentication.
     SignatureSchemes,
@@ -183,17 +190,20 @@ pub enum Feature {
     HtmlTemplates,
     /// Earlier revisions of templates.
     TemplateHistory,
-    /// The keys `owner`, `on_move` and `application`, and the fields of `execution` that go with them.
+    /// The keys `owner`, `on_move` and `application`, and the fields of `execution` that go with
+    /// them.
     Owners,
     /// A login provider's trusted audiences and email claim.
     ProviderClaims,
-    /// Disabled people, the names of deleted ones, the issuers of tokens and links, and invitations to existing accounts.
+    /// Disabled people, the names of deleted ones, the issuers of tokens and links, and invitations
+    /// to existing accounts.
     Offboarding,
     /// The login policy, one-time codes, and password reset by email.
     LoginSecurity,
     /// Secrets that are encrypted in the catalog.
     StoredSecrets,
-    /// The JWT bearer grant, token parameters, secret user names, `slashes`, `busy` and `retry_after` in endpoint definitions.
+    /// The JWT bearer grant, token parameters, secret user names, `slashes`, `busy` and
+    /// `retry_after` in endpoint definitions.
     EndpointOptions,
     /// A workspace's allowed senders and destinations.
     Restrictions,
@@ -203,13 +213,15 @@ pub enum Feature {
     ReportFilters,
     /// The audience key `new_customers`.
     NewCustomers,
-    /// The message record: details of sent emails, providers' bounces, and their use in audiences, streams and exports.
+    /// The message record: details of sent emails, providers' bounces, and their use in audiences,
+    /// streams and exports.
     MessageRecords,
     /// A condition in an audience's `happened`.
     HappenedConditions,
     /// The trigger `idle`.
     Idle,
-    /// Reading the history of merged records, and storing when a customer last matched each `idle` filter.
+    /// Reading the history of merged records, and storing when a customer last matched each `idle`
+    /// filter.
     WholeHistory,
     /// History that expires by age.
     HistoryRetention,
@@ -229,9 +241,11 @@ pub enum Feature {
     TraceContext,
     /// Claims, which link an identifier that has no record without reading either customer.
     Claims,
-    /// Tags that are sent as written, for a relay or a receiver to fill in. Level 9 cannot parse them as Liquid.
+    /// Tags that are sent as written, for a relay or a receiver to fill in. Level 9 cannot parse
+    /// them as Liquid.
     RelayTags,
-    /// Full opt-outs that are kept by hashed identifier, so that they outlive the customer's record on every channel.
+    /// Full opt-outs that are kept by hashed identifier, so that they outlive the customer's record
+    /// on every channel.
     LastingOptOuts,
     /// Erasures that match a person's identifiers and addresses in the same way in every store.
     ErasureMatching,

@@ -1,4 +1,5 @@
-//! The journey language: reading, compiling, linting and describing definitions, with their expressions and templates.
+//! The journey language: reading, compiling, linting and describing definitions, with their
+//! expressions and templates.
 
 pub mod action_kind;
 pub mod changes;

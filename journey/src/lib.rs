@@ -1,21 +1,27 @@
 //! Sojourn's rules: what a journey is and how a signal affects an execution.
 //!
-//! This crate is pure. It has no async code, clocks, randomness, files, logging or dependence on hash map order. Time
-//! and random values are passed in. Other crates store executions, order their inputs and perform their effects.
+//! This crate is pure. It has no async code, clocks, randomness, files, logging or dependence on
+//! hash map order. Time and random values are passed in. Other crates store executions, order their
+//! inputs and perform their effects.
 //!
 //! # A tour
 //!
-//! [`language::compile::Journey::compile`] turns a definition into a [`language::compiled::Compiled`] journey and locates every problem.
-//! After that:
+//! [`language::compile::Journey::compile`] turns a definition into a
+//! [`language::compiled::Compiled`] journey and locates every problem. After that:
 //!
 //! - [`customers::turn`] takes one input through one customer, using the next three steps;
-//! - [`customers::plan::plan`] finds the executions that a signal reaches and the journeys that it enters;
-//! - [`executions::enter::start`] and [`executions::decide::decide`] turn an input and a state into events, without side effects;
-//! - [`executions::evolve::evolve`] applies an event to a state without needing the definition, as replicas do;
+//! - [`customers::plan::plan`] finds the executions that a signal reaches and the journeys that it
+//!   enters;
+//! - [`executions::enter::start`] and [`executions::decide::decide`] turn an input and a state into
+//!   events, without side effects;
+//! - [`executions::evolve::evolve`] applies an event to a state without needing the definition, as
+//!   replicas do;
 //! - [`executions::owed::owed`] lists a state's pending timers and actions;
 //! - [`executions::receipt::fate`] derives the signal's result from the events;
-//! - [`executions::why::why`] says why an execution is where it is, and [`reports::tally::Tally`] counts executions by stage;
-//! - [`testing::simulate::Simulation`] does all of it with a virtual clock, and [`testing::testfile::run`] compares that with a file.
+//! - [`executions::why::why`] says why an execution is where it is, and [`reports::tally::Tally`]
+//!   counts executions by stage;
+//! - [`testing::simulate::Simulation`] does all of it with a virtual clock, and
+//!   [`testing::testfile::run`] compares that with a file.
 //!
 //! This example processes one signal step by step:
 //!

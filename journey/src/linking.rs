@@ -1,8 +1,9 @@
 //! The rules for linking identifiers, so that one person is one customer across applications.
 //!
 //! [`Settings`] says which identifiers belong to a person and when two customers must stay apart.
-//! [`Customer::absorb`] and [`Customer::unlink`] change customer records. They read no definitions, so every replica
-//! gets the same result. If both customers were in one journey, [`crate::customers::adoption`] joins their executions.
+//! [`Customer::absorb`] and [`Customer::unlink`] change customer records. They read no definitions,
+//! so every replica gets the same result. If both customers were in one journey,
+//! [`crate::customers::adoption`] joins their executions.
 
 mod conflict;
 mod merge;
@@ -23,17 +24,20 @@ use std::collections::BTreeMap;
 /// The outcome of an execution that a merge made redundant.
 pub const MERGED: &str = "merged";
 
-/// The part of a customer record that linking maintains. Without identity settings, only `latest` is used.
+/// The part of a customer record that linking maintains. Without identity settings, only `latest`
+/// is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Links {
-    /// The identifiers other than the key that resolve to this customer. Each link comes after the link for its
-    /// [`Link::into`], if there is one.
+    /// The identifiers other than the key that resolve to this customer. Each link comes after the
+    /// link for its [`Link::into`], if there is one.
     pub linked: Vec<Link>,
     /// Identifiers that arrived with this customer's signals but could not be linked, oldest first.
     pub conflicts: Vec<Conflict>,
-    /// Identifiers that were unlinked from this customer, oldest first. Only a manual merge links them again.
+    /// Identifiers that were unlinked from this customer, oldest first. Only a manual merge links
+    /// them again.
     pub separated: Vec<Identifier>,
-    /// For each identifier name, the newest value that arrived in a signal together with a higher-ranked identifier.
+    /// For each identifier name, the newest value that arrived in a signal together with a
+    /// higher-ranked identifier.
     pub latest: BTreeMap<String, Latest>,
 }
 
@@ -86,12 +90,14 @@ pub struct Latest {
     pub value: String,
     /// The event time of the latest signal that carried the value.
     pub occurred: Time,
-    /// The event time since which the customer has had the value, so that repeating it does not undo a later edit. `None` below feature level 9.
+    /// The event time since which the customer has had the value, so that repeating it does not
+    /// undo a later edit. `None` below feature level 9.
     pub since: Option<Time>,
 }
 
 impl Conflict {
-    /// The message that tells the sender, in the signal's receipt, why the identifier was not linked.
+    /// The message that tells the sender, in the signal's receipt, why the identifier was not
+    /// linked.
     pub fn note(&self) -> String {
         let identifier = &self.identifier;
         let reason = &self.reason;
@@ -132,13 +138,14 @@ fn keep_newest<T>(list: &mut Vec<T>) {
 }
 
 impl Customer {
-    /// Whether `identifier` is this customer's key or is linked to them. [`Customer::identifiers`] also lists those
-    /// that appeared in signals but were never linked.
+    /// Whether `identifier` is this customer's key or is linked to them. [`Customer::identifiers`]
+    /// also lists those that appeared in signals but were never linked.
     pub fn owns(&self, identifier: &Identifier) -> bool {
         self.owned().any(|owned| owned == identifier)
     }
 
-    /// Whether the customer has an identifier, and no conflict or unlink has left it with someone else.
+    /// Whether the customer has an identifier, and no conflict or unlink has left it with someone
+    /// else.
     pub fn is_known_by(&self, identifier: &Identifier) -> bool {
         let links = &self.links;
         self.owns(identifier)
@@ -153,8 +160,8 @@ impl Customer {
         std::iter::once(&self.key).chain(linked)
     }
 
-    /// The value of the identifier called `name`: the newest that arrived together with a stronger identifier, or else
-    /// the first one seen.
+    /// The value of the identifier called `name`: the newest that arrived together with a stronger
+    /// identifier, or else the first one seen.
     pub fn identifier(&self, name: &str) -> Option<&str> {
         if let Some(latest) = self.links.latest.get(name) {
             return Some(&latest.value);

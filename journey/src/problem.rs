@@ -11,7 +11,8 @@ pub enum Severity {
     Error,
 }
 
-/// Identifies the problems that callers handle specially, so that they need not match on the message.
+/// Identifies the problems that callers handle specially, so that they need not match on the
+/// message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code {
     /// An email names a template that does not exist.

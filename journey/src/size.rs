@@ -1,4 +1,5 @@
-//! Estimates the size and depth of values and signals for `limits`. The estimates are the same on every machine.
+//! Estimates the size and depth of values and signals for `limits`. The estimates are the same on
+//! every machine.
 
 use crate::data::signal::Signal;
 use crate::data::value::Value;

@@ -1,13 +1,15 @@
 //! Malicious and invalid journeys get an error with a location, quickly and without a panic.
 
-#![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the compiler
+// A test may look at the clock: it measures the compiler.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 
 use sojourn_journey::language::compile::{Journey, Known};
 use sojourn_journey::problem::Severity;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The time limit for one compilation. It is higher for debug builds, which are about twenty times slower.
+/// The time limit for one compilation. It is higher for debug builds, which are about twenty times
+/// slower.
 const A_SECOND: u64 = if cfg!(debug_assertions) { 30 } else { 1 };
 
 /// A hostile journey, and a substring of the expected error.
@@ -323,7 +325,8 @@ fn spent() -> Duration {
     static BEGAN: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     let began = *BEGAN;
     let ticks = std::fs::read_to_string("/proc/self/stat").ok().and_then(|stat| {
-        // The program name in parentheses may contain spaces. User and system time are the 12th and 13th fields after it.
+        // The program name in parentheses may contain spaces. User and system time are the 12th and
+        // 13th fields after it.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
         Some(fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?)
     });

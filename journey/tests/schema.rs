@@ -1,4 +1,5 @@
-//! The committed JSON Schema is up to date, and agrees with the compiler on valid and invalid journeys.
+//! The committed JSON Schema is up to date, and agrees with the compiler on valid and invalid
+//! journeys.
 
 #![allow(clippy::disallowed_methods)] // a test may read files: it reads the committed schema
 

@@ -1,4 +1,5 @@
-//! The paths at which earlier releases had the gRPC services. New code uses the crates that hold them.
+//! The paths at which earlier releases had the gRPC services. New code uses the crates that hold
+//! them.
 
 pub use sojourn_node_admin::backups::service as backups;
 pub use sojourn_node_admin::cluster;

@@ -1,5 +1,5 @@
-//! The `sojourn` command line, and the commands that need the server's code: `dev`, `serve`, `demo`, `repair`, `backup`
-//! and `restore`. All others are in the `cli` crate.
+//! The `sojourn` command line, and the commands that need the server's code: `dev`, `serve`,
+//! `demo`, `repair`, `backup` and `restore`. All others are in the `cli` crate.
 
 pub mod backup;
 pub mod demo;
@@ -105,8 +105,8 @@ pub struct ServeArgs {
 
 /// Run a local server with the sample data of a fictional company
 ///
-/// The company has five journeys and 90 days of history. While the server runs, new customers arrive and their email is
-/// collected in the inbox. The data is temporary unless you pass --data.
+/// The company has five journeys and 90 days of history. While the server runs, new customers
+/// arrive and their email is collected in the inbox. The data is temporary unless you pass --data.
 #[derive(Debug, clap::Args)]
 pub struct DemoArgs {
     #[command(flatten)]
@@ -127,8 +127,8 @@ pub struct DemoArgs {
 
 /// Check a stopped node's data directory for damage; changes nothing without --apply
 ///
-/// A node with peers is rebuilt from them, provided that they hold a healthy copy. On a single node, the log is truncated at
-/// the first damaged record and damaged checkpoints are moved aside.
+/// A node with peers is rebuilt from them, provided that they hold a healthy copy. On a single
+/// node, the log is truncated at the first damaged record and damaged checkpoints are moved aside.
 #[derive(Debug, clap::Args)]
 pub struct RepairArgs {
     /// Configuration file

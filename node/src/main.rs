@@ -14,8 +14,9 @@ fn main() -> ExitCode {
     let mut matches = help::extend(CommandLine::command()).get_matches();
     let sojourn = CommandLine::from_arg_matches_mut(&mut matches)
         .unwrap_or_else(|error| error.format(&mut CommandLine::command()).exit());
-    // openraft logs every failed append, and the node already reports what an operator needs to know. ractor enters two spans
-    // for each message, which would cost more than handling the message.
+    // openraft logs every failed append, and the node already reports what an operator needs to
+    // know. ractor enters two spans for each message, which would cost more than handling the
+    // message.
     let default = match &sojourn.command {
         AnyCommand::Server(ServerCommand::Serve(_)) => {
             "info,openraft=off,ractor=warn,raft_engine=warn,sled=warn,fjall=warn,lsm_tree=warn"
@@ -66,7 +67,8 @@ fn main() -> ExitCode {
                 ExitCode::SUCCESS
             }
             AnyCommand::Client(command) => {
-                // Building every command again takes as long as parsing, and only the completions need them.
+                // Building every command again takes as long as parsing, and only the completions
+                // need them.
                 let root = match command {
                     sojourn_cli::Command::Completions(_) => CommandLine::command(),
                     _ => clap::Command::default(),

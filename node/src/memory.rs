@@ -1,5 +1,6 @@
-//! Releases unused memory. A block that one worker thread allocates and another frees stays with the first thread until that
-//! thread collects it. Actors start and stop on different threads, so an idle node would otherwise keep its peak memory.
+//! Releases unused memory. A block that one worker thread allocates and another frees stays with
+//! the first thread until that thread collects it. Actors start and stop on different threads, so
+//! an idle node would otherwise keep its peak memory.
 
 use sojourn_node_allocator::{collect, open_thread_cache};
 use std::cell::Cell;

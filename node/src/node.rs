@@ -14,11 +14,12 @@ use std::time::Duration;
 pub struct Node(runtime::Node);
 
 impl Node {
-    /// Starts a node, and returns once its replicas are open and it owns the shards that no other node can.
+    /// Starts a node, and returns once its replicas are open and it owns the shards that no other
+    /// node can.
     ///
     /// # Errors
-    /// If the data directory is in use, damaged, read-only, or new without `--bootstrap` or `--join`; if an address is taken;
-    /// or if no node accepts this one.
+    /// If the data directory is in use, damaged, read-only, or new without `--bootstrap` or
+    /// `--join`; if an address is taken; or if no node accepts this one.
     pub async fn start(config: &Config) -> Result<Node, NodeError> {
         Node::launch(config, None, None).await
     }
@@ -58,7 +59,8 @@ impl Node {
         runtime::Node::longest_stop(linger)
     }
 
-    /// Hands over the node's shards, finishes the requests in progress, writes checkpoints and stops.
+    /// Hands over the node's shards, finishes the requests in progress, writes checkpoints and
+    /// stops.
     pub async fn stop(self) {
         self.0.stop().await;
     }

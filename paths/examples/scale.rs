@@ -1,5 +1,5 @@
-//! Measures the CPU time and memory of reports on a large log. Reads XES from standard input, and copies its cases as many
-//! times as the argument says.
+//! Measures the CPU time and memory of reports on a large log. Reads XES from standard input, and
+//! copies its cases as many times as the argument says.
 //!
 //! ```sh
 //! zcat bpic2012.xes.gz | cargo run --release -p sojourn-paths --example scale -- 25

@@ -150,7 +150,8 @@ impl Touches {
         }
     }
 
-    /// Distributes each path's `amount`, such as its conversions or their value, among the channels under every model.
+    /// Distributes each path's `amount`, such as its conversions or their value, among the channels
+    /// under every model.
     fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Credits {
         let mut models = Credits::new();
         for (name, weights) in MODELS {
@@ -184,7 +185,8 @@ impl Touches {
 
 const MARKOV: &str = "markov_order1";
 
-/// Looks up a model's weight function. The Markov model has no per-path weights, so it falls back to the linear model's.
+/// Looks up a model's weight function. The Markov model has no per-path weights, so it falls back
+/// to the linear model's.
 pub(crate) fn weights(name: &str) -> Option<Weights> {
     let name = if name == MARKOV { "linear" } else { name };
     MODELS.iter().find_map(|(model, weights)| (*model == name).then_some(*weights))
@@ -209,8 +211,8 @@ const MODELS: [(&str, Weights); 6] = [
         // In a very long path, the earliest weights harmlessly underflow to 0.
         (0..path.len()).rev().map(|to_end| 0.5_f64.powf(to_end as f64)).collect()
     }),
-    // Equal credit for each distinct channel. This is the exact Shapley value if a set of channels is worth the conversions
-    // of the paths that use only those channels.
+    // Equal credit for each distinct channel. This is the exact Shapley value if a set of channels
+    // is worth the conversions of the paths that use only those channels.
     ("shapley", |path| {
         let mut known = std::collections::HashSet::new();
         path.iter().map(|touch| known.insert(*touch)).map(|new| f64::from(u8::from(new))).collect()
@@ -229,7 +231,8 @@ fn decimal(value: f64) -> f64 {
     format!("{value:.6}").parse().unwrap_or(value) + 0.0
 }
 
-/// Writes a sum of counts as an integer if it is whole. A table of paths may have fractional counts.
+/// Writes a sum of counts as an integer if it is whole. A table of paths may have fractional
+/// counts.
 pub(crate) fn serialize_count<S: Serializer>(count: &f64, to: S) -> Result<S::Ok, S::Error> {
     if count.fract() == 0.0 && *count < 2_f64.powi(53) {
         to.serialize_u64(*count as u64)

@@ -1,4 +1,5 @@
-//! Numbers calendar periods in a time zone with integer arithmetic, which is fast enough to do for every event.
+//! Numbers calendar periods in a time zone with integer arithmetic, which is fast enough to do for
+//! every event.
 
 use crate::query::Unit;
 use jiff::civil::{Date, ISOWeekDate, Weekday, date};
@@ -137,8 +138,8 @@ fn offset(zone: &TimeZone, time: i64) -> i64 {
     i64::from(zone.to_offset(time).seconds()) * SECOND
 }
 
-/// The month of a day, counted from January of year 0. Years are taken to start on 1 March, so that the leap day comes
-/// last. This is Neri and Schneider's algorithm.
+/// The month of a day, counted from January of year 0. Years are taken to start on 1 March, so that
+/// the leap day comes last. This is Neri and Schneider's algorithm.
 fn month_of_day(day: i64) -> i64 {
     // In quarters of a day, an average century lasts 146,097 and an average year within it 1,461.
     let quarters = 4 * (day + 719_468) + 3;

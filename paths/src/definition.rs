@@ -1,5 +1,5 @@
-//! Path definitions, which select touchpoints, group them into stages and say where a path ends. A definition is a
-//! view, so it also applies to past signals.
+//! Path definitions, which select touchpoints, group them into stages and say where a path ends. A
+//! definition is a view, so it also applies to past signals.
 
 use crate::log::{END, START};
 use crate::query::{PathEnds, Query, one_or_many};
@@ -16,7 +16,8 @@ pub const LONGEST: usize = 1 << 20;
 /// The default period of inactivity that ends a path, in microseconds.
 const SILENCE: i64 = 30 * 24 * 3_600 * 1_000_000;
 
-/// Separates a signal's type from the indices of the stages whose `where` it satisfies. See [`Definition::marked`].
+/// Separates a signal's type from the indices of the stages whose `where` it satisfies. See
+/// [`Definition::marked`].
 pub(crate) const MARK: char = '\u{1f}';
 
 /// A path definition. [`Definition::read`] parses and validates it.
@@ -28,7 +29,8 @@ pub struct Definition {
     /// A human-readable title.
     #[serde(default)]
     pub title: String,
-    /// The stages, in the order in which they are drawn. A signal belongs to the first that names it.
+    /// The stages, in the order in which they are drawn. A signal belongs to the first that names
+    /// it.
     #[serde(default)]
     pub stages: Vec<Stage>,
     /// Signal types that appear in paths under their own names, rather than as a stage.
@@ -54,8 +56,8 @@ pub struct Definition {
 pub enum Source {
     /// An expression.
     From(String),
-    /// The `{ type, from }` form that journeys use. Reports compare values as text or as numbers, whatever the declared
-    /// type.
+    /// The `{ type, from }` form that journeys use. Reports compare values as text or as numbers,
+    /// whatever the declared type.
     Typed {
         #[serde(default, rename = "type")]
         kind: Option<String>,
@@ -64,7 +66,8 @@ pub enum Source {
 }
 
 impl Source {
-    /// The expression to evaluate. Multiplying makes `+` add fields of numeric text instead of joining them.
+    /// The expression to evaluate. Multiplying makes `+` add fields of numeric text instead of
+    /// joining them.
     fn expression(&self) -> String {
         match self {
             Source::Typed { kind: Some(kind), from } if kind == "number" && from.contains('+') => {
@@ -87,14 +90,15 @@ pub struct Stage {
     /// The stage is reached once all of these types have occurred, in any order.
     #[serde(default, deserialize_with = "one_or_many")]
     pub all: Vec<String>,
-    /// The stage is reached once these types have occurred in order, possibly with others in between.
+    /// The stage is reached once these types have occurred in order, possibly with others in
+    /// between.
     #[serde(default, deserialize_with = "one_or_many")]
     pub sequence: Vec<String>,
     /// The maximum time from the first to the last signal of `all` or `sequence`, in microseconds.
     #[serde(default, deserialize_with = "within")]
     pub within: Option<i64>,
-    /// A condition that the signals must satisfy, such as `signal.data.amount > 0`. The code that builds the log evaluates
-    /// it, and records the result with [`Definition::marked`].
+    /// A condition that the signals must satisfy, such as `signal.data.amount > 0`. The code that
+    /// builds the log evaluates it, and records the result with [`Definition::marked`].
     #[serde(default, rename = "where")]
     pub where_: Option<String>,
 }
@@ -263,8 +267,9 @@ impl Definition {
             .any(|stage| stage.kinds().iter().any(|pattern| fits(pattern, kind)))
     }
 
-    /// The activity name to record for a signal in a log meant for [`Self::view`]: its type, followed by the index of each
-    /// matching stage whose condition it satisfies. `fulfils` evaluates a stage's condition.
+    /// The activity name to record for a signal in a log meant for [`Self::view`]: its type,
+    /// followed by the index of each matching stage whose condition it satisfies. `fulfils`
+    /// evaluates a stage's condition.
     pub fn marked<'a>(&self, kind: &'a str, fulfils: impl Fn(u32) -> bool) -> Cow<'a, str> {
         let mut name = Cow::Borrowed(kind);
         for (number, ..) in self.conditions() {
@@ -276,9 +281,9 @@ impl Definition {
         name
     }
 
-    /// The definition whose [`Self::view`] these comma-separated reports need. Counts of events keep repeats, and cohorts
-    /// follow customers beyond the end of a path. For reports that need different views, use
-    /// [`crate::report::make_with_definition`].
+    /// The definition whose [`Self::view`] these comma-separated reports need. Counts of events
+    /// keep repeats, and cohorts follow customers beyond the end of a path. For reports that need
+    /// different views, use [`crate::report::make_with_definition`].
     pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
         let mut views =
             reports.split(',').filter(|name| *name != "warnings").map(|name| query.view(name));
@@ -302,8 +307,8 @@ impl Definition {
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
-        // Leave `ends` unset if paths never end, as in an imported log, because open paths cannot then be told from
-        // drop-offs.
+        // Leave `ends` unset if paths never end, as in an imported log, because open paths cannot
+        // then be told from drop-offs.
         if self.ends.after.is_some() || !self.ends.at.is_empty() {
             query.ends.get_or_insert_with(|| PathEnds {
                 at: self.ends.at.clone(),
@@ -317,7 +322,8 @@ impl Definition {
     }
 }
 
-/// The first line that has a no-break space in its indentation or after a colon or dash, as text copied from a web page may.
+/// The first line that has a no-break space in its indentation or after a colon or dash, as text
+/// copied from a web page may.
 fn no_break_space(text: &str) -> Option<usize> {
     let has_one = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")

@@ -1,4 +1,5 @@
-//! Generates a starter journey from the most frequent paths, and tests it on the customers who took them.
+//! Generates a starter journey from the most frequent paths, and tests it on the customers who took
+//! them.
 
 use crate::log::{Activity, Case, Log};
 use crate::report::{self, types};
@@ -99,8 +100,8 @@ impl<'a> Chosen<'a> {
 }
 
 impl Draft {
-    /// Generates a journey called `name`, in which ending at one of the `goals` is a conversion. Returns `None` if no
-    /// customer took the selected paths.
+    /// Generates a journey called `name`, in which ending at one of the `goals` is a conversion.
+    /// Returns `None` if no customer took the selected paths.
     pub fn new(log: &Log, name: &str, along: &Along, goals: &[String]) -> Option<Draft> {
         let mut chosen = Chosen::default();
         let mut followed = BTreeSet::new();
@@ -148,8 +149,8 @@ impl Draft {
         })
     }
 
-    /// Replays a sample of the customers who took the draft's paths. `walk` runs the journey on one customer's signal types
-    /// and times, and returns the stages visited.
+    /// Replays a sample of the customers who took the draft's paths. `walk` runs the journey on one
+    /// customer's signal types and times, and returns the stages visited.
     pub fn prove(&self, log: &Log, walk: impl Fn(&[(&str, i64)]) -> Vec<String>) -> Proof {
         let every = (self.customers as usize).div_ceil(TRIED).max(1);
         let mut proof = Proof::default();
@@ -244,7 +245,8 @@ fn line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
-/// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours, minutes or seconds.
+/// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours,
+/// minutes or seconds.
 fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
     let seconds = dfg
         .iter()
@@ -253,11 +255,13 @@ fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<Stri
         .fold(0.0, f64::max);
     let units = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "m"), (1.0, "s")];
     let (each, unit) = units.into_iter().find(|(each, _)| seconds >= *each)?;
-    // Round an exact value up too, so that a signal at exactly the percentile arrives before the timeout.
+    // Round an exact value up too, so that a signal at exactly the percentile arrives before the
+    // timeout.
     Some(format!("{}{unit}", (seconds / each).floor() + 1.0))
 }
 
-/// Derives a unique, valid stage name for each activity from the part of its name after the last dot.
+/// Derives a unique, valid stage name for each activity from the part of its name after the last
+/// dot.
 fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
     let mut taken = BTreeSet::from([BEGUN.to_owned(), STOPPED.to_owned()]);
     let mut names = BTreeMap::new();

@@ -1,5 +1,5 @@
-//! Selects the cases that meet all of a query's conditions. Every figure in a report has a condition that selects the
-//! cases that it counted.
+//! Selects the cases that meet all of a query's conditions. Every figure in a report has a
+//! condition that selects the cases that it counted.
 
 mod cells;
 mod credited;
@@ -50,7 +50,8 @@ pub struct Filter {
     pub directly: Option<Pair>,
     /// The pair's second activity occurs at any point after its first.
     pub later: Option<Pair>,
-    /// The seconds between the two activities of `directly` or `later`. One matching occurrence is enough.
+    /// The seconds between the two activities of `directly` or `later`. One matching occurrence is
+    /// enough.
     pub wait_s: Range,
     /// The case has exactly this sequence of activities.
     #[serde(deserialize_with = "one_or_many")]
@@ -80,8 +81,8 @@ pub struct Filter {
     /// The case started in one of these versions of the journey.
     #[serde(deserialize_with = "numbers")]
     pub version: Vec<u32>,
-    /// The required value of each variable: a string, a number, a list of alternatives, a range with `min` and `max`, or
-    /// `null` for a missing value.
+    /// The required value of each variable: a string, a number, a list of alternatives, a range
+    /// with `min` and `max`, or `null` for a missing value.
     pub vars: BTreeMap<String, Value>,
     /// Like `vars`, for any property. With `event.*`, at least one of the case's events must match.
     #[serde(rename = "where")]
@@ -116,7 +117,8 @@ pub struct One {
     pub next: Vec<String>,
     /// The event is in this time range.
     pub at: Span,
-    /// Conditions on the event's properties. Variables have the values that they had at that moment.
+    /// Conditions on the event's properties. Variables have the values that they had at that
+    /// moment.
     #[serde(rename = "where")]
     pub where_: Where,
 }
@@ -258,7 +260,8 @@ impl Filter {
         std::iter::once(self).chain(inner.flat_map(Filter::parts)).collect()
     }
 
-    /// Whether it or a nested condition depends on the shape of a path, which merging repeats changes.
+    /// Whether it or a nested condition depends on the shape of a path, which merging repeats
+    /// changes.
     pub(crate) fn tests_shape(&self) -> bool {
         self.parts().into_iter().any(|part| {
             !(part.path.is_empty() && part.repeats.is_empty())
@@ -438,7 +441,8 @@ fn comes_later(
     let mut begins: Vec<i64> = Vec::new();
     for (activity, time) in case.activities.iter().zip(case.times) {
         if to[*activity as usize] {
-            // Times are sorted, so only the latest `from` that meets the minimum wait needs checking against the maximum.
+            // Times are sorted, so only the latest `from` that meets the minimum wait needs
+            // checking against the maximum.
             let enough = begins.partition_point(|begin| time - begin >= *wait.start());
             if enough > 0 && time - begins[enough - 1] <= *wait.end() {
                 return true;

@@ -1,5 +1,5 @@
-//! Path Finder: event logs, their paths and reports on them. This crate is pure, taking events and returning reports as
-//! data. [`read`] and [`mod@write`] handle the log formats.
+//! Path Finder: event logs, their paths and reports on them. This crate is pure, taking events and
+//! returning reports as data. [`read`] and [`mod@write`] handle the log formats.
 //!
 //! ```
 //! use sojourn_paths::{Event, LogBuilder, Query, report};

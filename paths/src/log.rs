@@ -21,10 +21,12 @@ pub type Activity = u32;
 pub const START: &str = "__START__";
 /// The reserved activity name that marks the end of a case.
 pub const END: &str = "__END__";
-/// The variable that identifies a signal which moved several executions, so that sums can count its amount once.
+/// The variable that identifies a signal which moved several executions, so that sums can count its
+/// amount once.
 pub const SHARED_SIGNAL: &str = "__SIGNAL__";
 
-/// How an execution has ended. Stage names cannot tell, because a stage may be an end in only some versions.
+/// How an execution has ended. Stage names cannot tell, because a stage may be an end in only some
+/// versions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ending {
     /// The case is not an execution, or comes from a node of an earlier release.
@@ -36,7 +38,8 @@ pub enum Ending {
     DroppedOff,
     /// It ended with the outcome `converted`.
     Converted,
-    /// A customer merge ended the execution in favour of another. It is excluded from conversion and drop-off rates.
+    /// A customer merge ended the execution in favour of another. It is excluded from conversion
+    /// and drop-off rates.
     Merged,
 }
 
@@ -101,7 +104,8 @@ pub struct Case<'a> {
     pub times: &'a [i64],
     /// When each event started, or its time if the log doesn't say.
     pub starts: &'a [i64],
-    /// The time of the last event, including repeats that were merged and events that were filtered out.
+    /// The time of the last event, including repeats that were merged and events that were filtered
+    /// out.
     pub last_seen: i64,
     /// A row of `columns` values per event.
     cells: &'a [EventValue],
@@ -190,8 +194,8 @@ impl Log {
         }
     }
 
-    /// Returns the same log with titles for its types, as [`LogBuilder::titles`] and [`LogBuilder::show_titles`] would
-    /// give it. The events are shared rather than copied.
+    /// Returns the same log with titles for its types, as [`LogBuilder::titles`] and
+    /// [`LogBuilder::show_titles`] would give it. The events are shared rather than copied.
     pub fn with_titles<'a>(
         &self,
         titles: impl IntoIterator<Item = (&'a str, &'a str)>,
@@ -207,8 +211,8 @@ impl Log {
         Log::new(activities, variables, values, self.cases.clone())
     }
 
-    /// Returns the same log with only these variables. Each is a new name, with the index that the variable had when the
-    /// log was built. The events are shared rather than copied.
+    /// Returns the same log with only these variables. Each is a new name, with the index that the
+    /// variable had when the log was built. The events are shared rather than copied.
     pub fn with_variables(&self, variables: Vec<(String, usize)>) -> Log {
         let activities = self.activities.clone();
         let values = self.values.clone();
@@ -245,7 +249,8 @@ impl Log {
         self.cases.with_start
     }
 
-    /// The names of all activities, sorted, and among them [`START`] and [`END`], which no event has.
+    /// The names of all activities, sorted, and among them [`START`] and [`END`], which no event
+    /// has.
     pub fn names(&self) -> &[Box<str>] {
         &self.names
     }
@@ -268,12 +273,14 @@ impl Log {
         self.others.iter().map(|(name, number)| (&**name, *number))
     }
 
-    /// The column of a property, by its [`crate::Property::key`], for [`CaseId::values`] and [`Case::value`].
+    /// The column of a property, by its [`crate::Property::key`], for [`CaseId::values`] and
+    /// [`Case::value`].
     pub fn variable(&self, name: &str) -> Option<usize> {
         self.variables.iter().find_map(|(known, at)| (known == name).then_some(*at))
     }
 
-    /// The text of every property value, in order of its number. Number 0 means unknown, and is empty.
+    /// The text of every property value, in order of its number. Number 0 means unknown, and is
+    /// empty.
     pub fn values(&self) -> impl Iterator<Item = &str> {
         std::iter::once("").chain(self.values.texts.iter().map(|text| &**text))
     }

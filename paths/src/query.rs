@@ -42,23 +42,27 @@ pub struct Query {
     /// Activities to leave out; `bank.*` matches a prefix.
     #[serde(deserialize_with = "one_or_many")]
     pub hide: Vec<String>,
-    /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal changes it.
+    /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal
+    /// changes it.
     pub variables: BTreeMap<String, String>,
-    /// For a journey's paths, whether events within a stage, such as `(action failed)`, also appear as activities.
+    /// For a journey's paths, whether events within a stage, such as `(action failed)`, also appear
+    /// as activities.
     pub details: bool,
     /// Keeps only cases that match all of these filters.
     #[serde(deserialize_with = "filters")]
     pub filter: Vec<Filter>,
-    /// Selects the events that are counted, a funnel's first step, a cohort's start and attributed conversions. Other
-    /// reports cover the cases that have a matching event.
+    /// Selects the events that are counted, a funnel's first step, a cohort's start and attributed
+    /// conversions. Other reports cover the cases that have a matching event.
     #[serde(rename = "where")]
     pub where_: Where,
     /// Selects the same events as `where`, by their time. Unlike `during`, it does not cut paths.
     pub when: Span,
-    /// Events that match any of these are left out. Whoever builds the log applies it, with [`crate::report::excluding`].
+    /// Events that match any of these are left out. Whoever builds the log applies it, with
+    /// [`crate::report::excluding`].
     #[serde(deserialize_with = "conditions::alternatives")]
     pub exclude: Vec<Where>,
-    /// What the pivot table and the totals count. By default, they count events only to sum their amounts.
+    /// What the pivot table and the totals count. By default, they count events only to sum their
+    /// amounts.
     pub counts: Option<Counts>,
     /// Only events in this time range count.
     pub during: Span,
@@ -85,7 +89,8 @@ pub struct Query {
     pub drift: Option<Drift>,
     /// The configuration of the `pivot` report.
     pub pivot: Option<Pivot>,
-    /// The reference model for `conformance`. By default, it is built from the most frequent variants.
+    /// The reference model for `conformance`. By default, it is built from the most frequent
+    /// variants.
     pub model: Option<Model>,
     /// The activities that are a goal.
     #[serde(deserialize_with = "one_or_many")]
@@ -104,16 +109,19 @@ pub struct Query {
     pub variants_top: Option<usize>,
     /// How many cases are listed.
     pub cases_top: Option<usize>,
-    /// `[k, n]` lists only the cases in part `k` of `n`, counting from 0. A customer is always in the same part.
+    /// `[k, n]` lists only the cases in part `k` of `n`, counting from 0. A customer is always in
+    /// the same part.
     pub cases_part: Option<(u32, std::num::NonZeroU32)>,
     /// How many steps outside the model `conformance` lists.
     pub deviations_top: Option<usize>,
     /// `conformance` skips alignment if the total length of all variants exceeds this.
     pub align_limit: Option<u64>,
-    /// Set by [`crate::Definition::asked`]: the shape of a path ignores consecutive repeats, even in a log that keeps them.
+    /// Set by [`crate::Definition::asked`]: the shape of a path ignores consecutive repeats, even
+    /// in a log that keeps them.
     #[serde(skip)]
     pub merges_repeats: bool,
-    /// Whether `goals` are the ends of a journey, which count only for executions that converted there.
+    /// Whether `goals` are the ends of a journey, which count only for executions that converted
+    /// there.
     #[serde(skip)]
     pub goals_of_journey: bool,
     /// Whether `ends` are those of a journey, which count only for executions that have ended.
@@ -167,7 +175,8 @@ pub struct Cohorts {
     pub of: CohortsOf,
     /// A case joins the cohort of its first event that matches this. The default is any event.
     pub start: Option<EventFilter>,
-    /// Later events that match this make a case active. By default, any event does, including the start.
+    /// Later events that match this make a case active. By default, any event does, including the
+    /// start.
     #[serde(rename = "return")]
     pub return_: Option<EventFilter>,
     /// Only cases whose start event is in this time range count.
@@ -205,7 +214,8 @@ pub struct Attribution {
     /// The activities that are channels; `mail.*` matches a prefix. The default is all of them.
     #[serde(deserialize_with = "one_or_many")]
     pub channels: Vec<String>,
-    /// Takes the channel from this property rather than the activity. Events without it are not touches.
+    /// Takes the channel from this property rather than the activity. Events without it are not
+    /// touches.
     pub channel: Option<Property>,
     /// The most seconds between a touch and the conversion.
     pub window_s: Option<f64>,
@@ -258,7 +268,8 @@ pub struct Compare {
     pub with: Vec<Filter>,
 }
 
-/// The two periods that the `drift` report compares: the log's most recent days, and a baseline just before them.
+/// The two periods that the `drift` report compares: the log's most recent days, and a baseline
+/// just before them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Drift {
@@ -375,7 +386,8 @@ pub(crate) fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tim
     Option::<String>::deserialize(from)?.map(zone).transpose()
 }
 
-/// A process model: the allowed first activities, transitions and last activities. Events of other activities are ignored.
+/// A process model: the allowed first activities, transitions and last activities. Events of other
+/// activities are ignored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Model {

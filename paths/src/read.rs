@@ -1,5 +1,5 @@
-//! Streaming readers for XES (IEEE 1849) and OCEL 2.0. Each yields one event at a time, without holding the file or a
-//! whole trace in memory.
+//! Streaming readers for XES (IEEE 1849) and OCEL 2.0. Each yields one event at a time, without
+//! holding the file or a whole trace in memory.
 //!
 //! ```
 //! use sojourn_paths::read::{Xes, key};

@@ -1,10 +1,11 @@
-//! Reports on a log, as described in docs/reference/path-reports.md. Counts and sums stay integers until the end, when shares and means
-//! are computed.
+//! Reports on a log, as described in docs/reference/path-reports.md. Counts and sums stay integers
+//! until the end, when shares and means are computed.
 //!
-//! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in [`types`].
+//! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in
+//! [`types`].
 //!
-//! `axis` groups events, both for reports and for the filters that open their cells. Activities are numbered in name order,
-//! so rows sort by number.
+//! `axis` groups events, both for reports and for the filters that open their cells. Activities are
+//! numbered in name order, so rows sort by number.
 
 mod align;
 pub(crate) mod amounts;
@@ -123,8 +124,8 @@ pub fn check(names: &str) -> Result<(), ReportError> {
     }
 }
 
-/// Produces the named report, or an object of several if the names are comma-separated. `all` means every report that the
-/// query supports.
+/// Produces the named report, or an object of several if the names are comma-separated. `all` means
+/// every report that the query supports.
 ///
 /// # Errors
 /// When there is no such report, or the query lacks what it needs or has a wrong expression.
@@ -134,8 +135,8 @@ pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError>
     Ok(request.answer(reports))
 }
 
-/// Like [`make`], for the paths of a definition. Reports may need different views of it, as [`Definition::for_query`]
-/// describes, so `view` is called once for each.
+/// Like [`make`], for the paths of a definition. Reports may need different views of it, as
+/// [`Definition::for_query`] describes, so `view` is called once for each.
 ///
 /// # Errors
 /// The same as for [`make`].
@@ -317,7 +318,8 @@ fn needs(report: &str) -> &'static str {
     }
 }
 
-/// For each activity, whether it has one of these names. A name that no activity has may be a pattern, such as `shop.*`.
+/// For each activity, whether it has one of these names. A name that no activity has may be a
+/// pattern, such as `shop.*`.
 pub(crate) fn chosen(log: &Log, names: &[String]) -> Vec<bool> {
     let patterns = names.iter().filter(|name| name.ends_with('*') && log.number(name).is_none());
     let mut chosen = matching(log, &Vec::from_iter(patterns.cloned()));

@@ -1,5 +1,6 @@
-//! A compact encoding of one case's events. Each event stores its activity number, the time since the previous event
-//! and, if the log has start times, its duration. Real logs need 4 to 6 bytes per event.
+//! A compact encoding of one case's events. Each event stores its activity number, the time since
+//! the previous event and, if the log has start times, its duration. Real logs need 4 to 6 bytes
+//! per event.
 //!
 //! Servers store traces in this form, so extend it but never edit it.
 
@@ -15,7 +16,8 @@ pub struct Step {
     pub start: i64,
 }
 
-/// One case's encoded events, ordered by time and then by arrival. Events that arrive in order are appended in place.
+/// One case's encoded events, ordered by time and then by arrival. Events that arrive in order are
+/// appended in place.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     bytes: Vec<u8>,
@@ -51,8 +53,8 @@ impl Trace {
         self.insert(activity, time, usize::MAX);
     }
 
-    /// Inserts an event in time order, after any with the same time. If the trace already has `most` events, the oldest
-    /// eighth is dropped first. Returns the number dropped.
+    /// Inserts an event in time order, after any with the same time. If the trace already has
+    /// `most` events, the oldest eighth is dropped first. Returns the number dropped.
     pub fn insert(&mut self, activity: Activity, time: i64, most: usize) -> usize {
         let new = Step { activity, time, start: time };
         if self.events < most && (self.events == 0 || time >= self.last) {

@@ -1,7 +1,7 @@
 //! Writers for CSV, XES (IEEE 1849) and OCEL 2.0.
 //!
-//! Some formats declare their columns, types or objects before the first event. An [`Outline`] collects them in a first
-//! pass, which XES does not need.
+//! Some formats declare their columns, types or objects before the first event. An [`Outline`]
+//! collects them in a first pass, which XES does not need.
 //!
 //! ```
 //! use sojourn_paths::read::{Attribute, Case, Event, Kind};
@@ -42,14 +42,15 @@ pub enum Format {
     Csv,
     /// XES. Only consecutive events of a case share a trace, so write the events case by case.
     Xes,
-    /// OCEL 2.0 in JSON, with the cases as objects. Consecutive events with the same ID and attributes are merged.
+    /// OCEL 2.0 in JSON, with the cases as objects. Consecutive events with the same ID and
+    /// attributes are merged.
     OcelJson,
     /// Like [`Format::OcelJson`], in XML.
     OcelXml,
 }
 
-/// Writes events one at a time. Times with an offset are converted to UTC, and a value that is invalid for its data type is
-/// written as text.
+/// Writes events one at a time. Times with an offset are converted to UTC, and a value that is
+/// invalid for its data type is written as text.
 pub struct Writer<W: Write>(Form<W>);
 
 enum Form<W: Write> {
@@ -76,7 +77,8 @@ impl<W: Write> Writer<W> {
     /// Writes the next event.
     ///
     /// # Errors
-    /// When `out` cannot be written, or when the event has a column, type or object that the outline has not seen.
+    /// When `out` cannot be written, or when the event has a column, type or object that the
+    /// outline has not seen.
     pub fn write(&mut self, event: &Event) -> io::Result<()> {
         match &mut self.0 {
             Form::Csv(log) => log.write(event),

@@ -78,8 +78,8 @@ fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
     }
 }
 
-/// Tries every way of matching the funnel's steps, and returns the event positions of the earliest among the deepest
-/// matches.
+/// Tries every way of matching the funnel's steps, and returns the event positions of the earliest
+/// among the deepest matches.
 fn best(
     case: &[(usize, i64)],
     steps: &[Vec<usize>],
@@ -268,7 +268,8 @@ proptest! {
 
 #[test]
 fn sessions_end_after_a_silence_and_stages_take_the_first_rule_that_fits() {
-    // The first case asks at 0 s and 1 s, buys at 2 s, and calls at 9 s, after the session has ended.
+    // The first case asks at 0 s and 1 s, buys at 2 s, and calls at 9 s, after the session has
+    // ended.
     let rows = [(0, 0, 0), (0, 0, 1), (0, 1, 2), (0, 2, 9), (1, 4, 3)];
     let rule = |stage: &str, expression: &str| (stage.to_owned(), expression.to_owned());
     let query = Query {
@@ -347,7 +348,8 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
     for case in 0..200_usize {
         let first = case % 2 == 0;
         rows.push((case, 0, 0));
-        // The first group calls twice as often as the second, and then waits five times as long to buy.
+        // The first group calls twice as often as the second, and then waits five times as long to
+        // buy.
         if case % 10 < if first { 8 } else { 4 } {
             rows.push((case, 2, 10 + case as i64 % 7));
             rows.push((case, 1, if first { 600 } else { 130 } + case as i64 % 7));
@@ -495,8 +497,8 @@ fn versions_of_a_journey_are_distinguished() {
     }
 }
 
-/// A 60-day log in which each customer asks, and is called or written to some hours later. For the last week, `late` gives
-/// how many in ten are called, and the delay in hours.
+/// A 60-day log in which each customer asks, and is called or written to some hours later. For the
+/// last week, `late` gives how many in ten are called, and the delay in hours.
 fn of_sixty_days(late: (u64, i64)) -> Log {
     const HOUR: i64 = 3_600_000_000;
     let mut log = LogBuilder::default();

@@ -1,5 +1,5 @@
-//! The parts of the audit trail that follow from the schemas: the text that a row's hash covers, and which fields differ
-//! between two messages.
+//! The parts of the audit trail that follow from the schemas: the text that a row's hash covers,
+//! and which fields differ between two messages.
 
 use crate::BARE_DESCRIPTORS;
 use crate::v1::AuditRow;
@@ -9,8 +9,8 @@ use prost_types::FileDescriptorSet;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
-/// The text whose SHA-256 is a row's hash: each stored field as a netstring. `docs/admin/audit.md` specifies it, so it must
-/// never change.
+/// The text whose SHA-256 is a row's hash: each stored field as a netstring. `docs/admin/audit.md`
+/// specifies it, so it must never change.
 pub fn hashed_text(row: &AuditRow) -> String {
     let shard = row.shard.map(|shard| shard.to_string());
     let values = [

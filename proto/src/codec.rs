@@ -1,5 +1,6 @@
-//! The protobuf codec of all services. Unlike tonic-prost's, it checks the length of lists before decoding a request, and
-//! reports a malformed message as the sender's error, with the field named, rather than as `INTERNAL`.
+//! The protobuf codec of all services. Unlike tonic-prost's, it checks the length of lists before
+//! decoding a request, and reports a malformed message as the sender's error, with the field named,
+//! rather than as `INTERNAL`.
 
 mod acks;
 mod encoded;
@@ -20,7 +21,8 @@ use tonic_types::{ErrorDetails, StatusExt};
 /// Most messages fit in an eighth of tonic's default buffer.
 const USUAL_BYTES: usize = 1 << 10;
 
-/// Each call allocates two buffers, which grow as needed. A stream yields after 32 KiB, as by default.
+/// Each call allocates two buffers, which grow as needed. A stream yields after 32 KiB, as by
+/// default.
 fn buffers() -> BufferSettings {
     BufferSettings::new(USUAL_BYTES, 32 << 10)
 }
@@ -64,9 +66,11 @@ pub trait Encode {
 }
 
 impl<T: Message> Encode for T {
-    /// Encodes into a vector first, because tonic's buffer takes several times as long for each byte of a varint.
+    /// Encodes into a vector first, because tonic's buffer takes several times as long for each
+    /// byte of a varint.
     fn write_to(&self, buf: &mut EncodeBuf<'_>) {
-        // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
+        // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the
+        // message.
         let mut encoded = Vec::with_capacity(USUAL_BYTES);
         self.encode_raw(&mut encoded);
         buf.put_slice(&encoded);
@@ -104,7 +108,8 @@ impl<U: Name + Default> Decoder for NamingDecoder<U> {
     }
 }
 
-/// Passes encoded messages through unchanged, so that one copy of the transport code serves every RPC.
+/// Passes encoded messages through unchanged, so that one copy of the transport code serves every
+/// RPC.
 #[derive(Debug, Clone, Copy)]
 pub struct RawCodec;
 
@@ -153,7 +158,8 @@ impl Decoder for RawCodec {
 /// Decodes a message.
 ///
 /// # Errors
-/// `INVALID_ARGUMENT` with the field, if the message is malformed or is a request with too many list items.
+/// `INVALID_ARGUMENT` with the field, if the message is malformed or is a request with too many
+/// list items.
 pub fn decode<M: Name + Default>(encoded: Bytes) -> Result<M, Status> {
     list_limits::check::<M>(&encoded).map_err(|list| invalid(list.field, list.description))?;
     M::decode(encoded).map_err(|error| refuse(&error))
@@ -172,7 +178,8 @@ fn invalid(field: String, description: String) -> Status {
     Status::with_error_details(tonic::Code::InvalidArgument, text, details)
 }
 
-/// The path of the field and what is wrong with it, from prost's words: `…: Signal.id: SendRequest.signal: invalid …`.
+/// The path of the field and what is wrong with it, from prost's words:
+/// `…: Signal.id: SendRequest.signal: invalid …`.
 pub fn name(text: &str) -> (String, String) {
     let text = text.strip_prefix("failed to decode Protobuf message: ").unwrap_or(text);
     let mut path = Vec::new();

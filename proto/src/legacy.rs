@@ -1,6 +1,7 @@
 //! Decodes the errors and responses that earlier releases send or store without a code.
 //!
-//! Those releases also read the constants here, so they must never change. Anything new gets a code beside its text.
+//! Those releases also read the constants here, so they must never change. Anything new gets a code
+//! beside its text.
 
 use crate::v1;
 
@@ -76,7 +77,8 @@ pub fn is_missing_template(problem: &v1::Problem) -> bool {
     }
 }
 
-/// Whether a missing value arrived before the execution started. Up to 0.3.0, only the text says so.
+/// Whether a missing value arrived before the execution started. Up to 0.3.0, only the text says
+/// so.
 pub fn came_too_early(way: &v1::Way, path: &str) -> bool {
     match way.state() {
         v1::way::State::Unspecified => way.text.contains(&format!("{path} came too early")),

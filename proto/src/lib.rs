@@ -1,6 +1,7 @@
 //! Sojourn's API and stored formats: the protobuf schemas and the code generated from them.
 //!
-//! Extend these formats but never edit them. `vectors/` holds test vectors that every implementation must reproduce.
+//! Extend these formats but never edit them. `vectors/` holds test vectors that every
+//! implementation must reproduce.
 
 pub mod audit;
 pub mod codec;

@@ -1,7 +1,8 @@
 //! Counts the list items of a request before it is decoded.
 //!
-//! An empty item takes two bytes on the wire and up to hundreds in memory, so a limit on bytes alone does not protect a
-//! node. The count follows the schemas, which covers every request of `sojourn.v1`, including future ones.
+//! An empty item takes two bytes on the wire and up to hundreds in memory, so a limit on bytes
+//! alone does not protect a node. The count follows the schemas, which covers every request of
+//! `sojourn.v1`, including future ones.
 
 use crate::BARE_DESCRIPTORS;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
@@ -17,8 +18,8 @@ pub const BATCH_SIGNALS: usize = 1_000;
 pub const REQUEST_ITEMS: usize = 100_000;
 
 const PUBLIC_PACKAGE: &str = "sojourn.v1";
-/// The full names of the public requests, sorted. They are kept apart from [`SCHEMAS`] so that a client, which decodes only
-/// responses, never has to load the descriptors.
+/// The full names of the public requests, sorted. They are kept apart from [`SCHEMAS`] so that a
+/// client, which decodes only responses, never has to load the descriptors.
 const REQUESTS: &[&str] = &include!(concat!(env!("OUT_DIR"), "/requests.rs"));
 /// prost refuses messages that nest deeper than this.
 const MAX_DEPTH: usize = 100;
@@ -30,7 +31,8 @@ pub(crate) struct TooMany {
     pub description: String,
 }
 
-/// Checks the encoded form of a public request. Other messages pass, and so do malformed ones: decoding reports those.
+/// Checks the encoded form of a public request. Other messages pass, and so do malformed ones:
+/// decoding reports those.
 pub(crate) fn check<M: Name>(mut encoded: &[u8]) -> Result<(), TooMany> {
     // Every item takes at least one byte.
     if M::PACKAGE != PUBLIC_PACKAGE || encoded.len() <= BATCH_SIGNALS {
@@ -61,8 +63,8 @@ impl From<prost::DecodeError> for Stop {
     }
 }
 
-/// Reads fields until only `end` bytes are left. As in prost, a field may run past the end of its message, so that no item
-/// is decoded without having been counted.
+/// Reads fields until only `end` bytes are left. As in prost, a field may run past the end of its
+/// message, so that no item is decoded without having been counted.
 fn count(
     fields: &[Field],
     rest: &mut &[u8],

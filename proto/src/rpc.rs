@@ -1,6 +1,7 @@
 //! A type for each public RPC, such as [`views::Put`], and one function that calls any of them.
 //!
-//! The types are generated from the schemas. The SDK, request forwarding and the server's table of RPCs all use them.
+//! The types are generated from the schemas. The SDK, request forwarding and the server's table of
+//! RPCs all use them.
 
 use crate::codec::{self, RawCodec};
 use prost::{Message, Name};
@@ -14,8 +15,8 @@ pub const RESPONSE_BYTES: usize = 64 << 20;
 
 /// A method of a public service.
 ///
-/// The generated types repeat the four conversions as plain functions. That way, each message's codec is compiled once,
-/// in this crate, instead of in every crate that sends or receives it.
+/// The generated types repeat the four conversions as plain functions. That way, each message's
+/// codec is compiled once, in this crate, instead of in every crate that sends or receives it.
 pub trait Rpc: Copy + Send + Sync + 'static {
     /// The gRPC path, such as `/sojourn.v1.Views/Put`.
     const PATH: &'static str;

@@ -1,4 +1,5 @@
-//! Finds the workspace and the actor in any public request, so that the server can authorise all of them in one place.
+//! Finds the workspace and the actor in any public request, so that the server can authorise all of
+//! them in one place.
 //!
 //! The implementations are generated from the schemas.
 

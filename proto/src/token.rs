@@ -1,5 +1,6 @@
-//! The format of tokens: a prefix, 12 characters of ID, 32 of secret and 6 of checksum. The prefix and checksum let
-//! secret scanners recognise a token, and let a server tell a mistyped token from a revoked one.
+//! The format of tokens: a prefix, 12 characters of ID, 32 of secret and 6 of checksum. The prefix
+//! and checksum let secret scanners recognise a token, and let a server tell a mistyped token from
+//! a revoked one.
 
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 /// The prefix of a service account's token.
@@ -8,7 +9,8 @@ pub const SERVICE_PREFIX: &str = "sjs_";
 const BODY_BYTES: usize = 48;
 const CHECKSUM_BYTES: usize = 6;
 
-/// Builds a token. `random_below` must return a cryptographically secure random number below its argument.
+/// Builds a token. `random_below` must return a cryptographically secure random number below its
+/// argument.
 pub fn build(prefix: &str, mut random_below: impl FnMut(usize) -> usize) -> String {
     let mut token = prefix.to_owned();
     while token.len() < BODY_BYTES {

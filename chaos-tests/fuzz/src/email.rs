@@ -1,4 +1,5 @@
-//! Fuzzes every step of rendering an email: Liquid, Markdown, the layout, the text part, tracked links and MIME.
+//! Fuzzes every step of rendering an email: Liquid, Markdown, the layout, the text part, tracked
+//! links and MIME.
 
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{Recipient, Source};
@@ -7,7 +8,8 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::language::expr::Base;
 use sojourn_journey::language::template::Syntax;
 
-/// The input is a template, optionally followed by a line `===` and a layout. It must render or fail with a proper error.
+/// The input is a template, optionally followed by a line `===` and a layout. It must render or
+/// fail with a proper error.
 pub fn email(data: &[u8]) {
     let Some(text) = crate::text(data) else {
         return;
@@ -19,7 +21,8 @@ pub fn email(data: &[u8]) {
     }
 }
 
-/// Checks a template as saving does, and encodes it as sending does. `vars.v` needs escaping, and `vars.long` has 100 kB.
+/// Checks a template as saving does, and encodes it as sending does. `vars.v` needs escaping, and
+/// `vars.long` has 100 kB.
 ///
 /// # Errors
 /// The template cannot be parsed or rendered.

@@ -1,5 +1,6 @@
-//! Fuzz targets for Sojourn's parsers of user input, stored data and frames from other nodes. Each target takes arbitrary bytes,
-//! and panics if the parser crashes or if a parsed value does not survive a round trip.
+//! Fuzz targets for Sojourn's parsers of user input, stored data and frames from other nodes. Each
+//! target takes arbitrary bytes, and panics if the parser crashes or if a parsed value does not
+//! survive a round trip.
 //!
 //! Both `libfuzzer/` and `tests/short.rs` run these targets.
 
@@ -59,8 +60,8 @@ fn customer() -> Customer {
     Customer::new(Identifier { name: "id".to_owned(), value: "1".to_owned() })
 }
 
-/// Compiles the input as a journey. Every error must have a line and a column. A journey that compiles is then run on a few
-/// signals of the types that it uses.
+/// Compiles the input as a journey. Every error must have a line and a column. A journey that
+/// compiles is then run on a few signals of the types that it uses.
 pub fn language(data: &[u8]) {
     let Some(text) = text(data) else { return };
     match Journey::compile(text, &Known::default()) {
@@ -95,7 +96,8 @@ pub fn language(data: &[u8]) {
     }
 }
 
-/// Parses and evaluates the input as an expression. If a conjunction is true, each of its parts must be true too.
+/// Parses and evaluates the input as an expression. If a conjunction is true, each of its parts
+/// must be true too.
 pub fn expression(data: &[u8]) {
     let Some(source) = text(data) else { return };
     match Expression::parse(source) {
@@ -112,7 +114,8 @@ pub fn expression(data: &[u8]) {
     }
 }
 
-/// Parses and renders the input as a template in both syntaxes. Text without placeholders must render unchanged.
+/// Parses and renders the input as a template in both syntaxes. Text without placeholders must
+/// render unchanged.
 pub fn template(data: &[u8]) {
     let Some(source) = text(data) else { return };
     let parsed = [Syntax::Placeholders, Syntax::Liquid].map(|s| Template::parse_as(source, s));
@@ -126,7 +129,8 @@ pub fn template(data: &[u8]) {
     }
 }
 
-/// Parses a request to a hook or to the Segment API. The input's first line is the content type, and the rest is the body.
+/// Parses a request to a hook or to the Segment API. The input's first line is the content type,
+/// and the rest is the body.
 pub fn hook(data: &[u8]) {
     let mut parts = data.splitn(2, |byte| *byte == b'\n');
     let content_type = String::from_utf8_lossy(parts.next().unwrap_or_default());
@@ -177,8 +181,8 @@ pub fn mapping(data: &[u8]) {
     }
 }
 
-/// Reads the input as an uploaded event log, with the suggested column mapping. Each activity must get a distinct, valid signal
-/// type.
+/// Reads the input as an uploaded event log, with the suggested column mapping. Each activity must
+/// get a distinct, valid signal type.
 pub fn upload(data: &[u8]) {
     for name in ["log.csv", "log.json"] {
         let mapping = v1::EventLogMapping { time_zone: "UTC".to_owned(), ..Default::default() };
@@ -198,19 +202,22 @@ pub fn upload(data: &[u8]) {
     }
 }
 
-/// Reads the input as an XES or OCEL event log, and checks that repeated round trips leave it unchanged.
+/// Reads the input as an XES or OCEL event log, and checks that repeated round trips leave it
+/// unchanged.
 pub fn logs(data: &[u8]) {
     let data = data.get(..TEXT).unwrap_or(data);
     for format in [LogFormat::Xes, LogFormat::OcelJson, LogFormat::OcelXml] {
         let once = written(format, &events(format == LogFormat::Xes, data));
-        // The first round trips may drop empty values and duplicate events, so only the later ones are compared.
+        // The first round trips may drop empty values and duplicate events, so only the later ones
+        // are compared.
         let twice = written(format, &events(format == LogFormat::Xes, &once));
         let again = written(format, &events(format == LogFormat::Xes, &twice));
         assert_eq!(String::from_utf8_lossy(&again), String::from_utf8_lossy(&twice));
     }
 }
 
-/// Reads events until the first error. In an OCEL log, the most common object type is used as the customer.
+/// Reads events until the first error. In an OCEL log, the most common object type is used as the
+/// customer.
 fn events(xes: bool, log: &[u8]) -> Vec<Event> {
     if xes {
         let mut log = Xes::new(log);
@@ -237,7 +244,8 @@ fn written(format: LogFormat, events: &[Event]) -> Vec<u8> {
     log.finish().expect("memory can be written")
 }
 
-/// Decodes one of the storage formats, which the first byte selects. Decoded data must survive a round trip.
+/// Decodes one of the storage formats, which the first byte selects. Decoded data must survive a
+/// round trip.
 pub fn stored(data: &[u8]) {
     let Some((which, rest)) = data.split_first() else {
         return;

@@ -31,7 +31,8 @@ fn verify_with_key(token: &str, key: &Value) {
     }
 }
 
-/// Random mutations cannot produce a valid signature, so this signs the input in order to reach the checks that follow.
+/// Random mutations cannot produce a valid signature, so this signs the input in order to reach the
+/// checks that follow.
 fn sign_and_verify(header: &str, claims: &str) {
     let join = |claims: &str| [header, claims].map(|part| BASE64.encode(part)).join(".");
     let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET);

@@ -1,5 +1,6 @@
-//! Briefly runs every fuzz target without libFuzzer, on its seed inputs and on random mutations of them. The random seed is
-//! fixed, so failures are reproducible. For long runs, see `docs/develop/deep-testing.md`.
+//! Briefly runs every fuzz target without libFuzzer, on its seed inputs and on random mutations of
+//! them. The random seed is fixed, so failures are reproducible. For long runs, see
+//! `docs/develop/deep-testing.md`.
 
 #[cfg(target_os = "linux")]
 #[path = "short/rendering.rs"]

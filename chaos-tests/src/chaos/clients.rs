@@ -1,7 +1,8 @@
-//! Clients that call different nodes with different deadlines, and record every result. They are unaware of the faults.
+//! Clients that call different nodes with different deadlines, and record every result. They are
+//! unaware of the faults.
 //!
-//! Each customer belongs to one worker, which sends their signals in order, singly or pipelined. Other workers read the customer
-//! and resend acknowledged signals.
+//! Each customer belongs to one worker, which sends their signals in order, singly or pipelined.
+//! Other workers read the customer and resend acknowledged signals.
 
 use crate::history::{Answer, Attempt, CustomerRead, ExecutionRead, History, JOURNEY, SOURCE};
 use crate::hook::Hook;
@@ -25,8 +26,8 @@ const DEADLINES: [Duration; 3] =
 /// The deadline of calls once the faults have ended.
 pub const PATIENT: Duration = Duration::from_secs(30);
 
-/// The journey, whose versions differ only in their title. Every signal causes a transition in every stage. One stage sends a
-/// webhook, and another has a timer that leads to it.
+/// The journey, whose versions differ only in their title. Every signal causes a transition in
+/// every stage. One stage sends a webhook, and another has a timer that leads to it.
 pub fn journey(version: u32) -> String {
     let transitions = |own: &str| {
         [
@@ -122,7 +123,8 @@ impl Shared {
         self.clients[which].with_deadline(deadline)
     }
 
-    /// Enqueues a signal, and returns a future that records its outcome. This lets the caller pipeline signals in order.
+    /// Enqueues a signal, and returns a future that records its outcome. This lets the caller
+    /// pipeline signals in order.
     async fn send(
         self: &Arc<Self>,
         which: usize,
@@ -200,7 +202,8 @@ pub struct Load {
 }
 
 impl Clients {
-    /// Starts a client for each comma-separated list of addresses. It connects to the first address first.
+    /// Starts a client for each comma-separated list of addresses. It connects to the first address
+    /// first.
     pub fn start(servers: &[String], load: Load, seed: u64, hook: Arc<Hook>) -> Result<Clients> {
         let clients = servers
             .iter()
@@ -250,12 +253,14 @@ impl Clients {
         receipts.count() + looks
     }
 
-    /// Switches to the long deadline, because the faults have ended and every call must now succeed.
+    /// Switches to the long deadline, because the faults have ended and every call must now
+    /// succeed.
     pub fn calm(&self) {
         self.shared.calm.store(true, Ordering::Relaxed);
     }
 
-    /// Waits for the calls in flight, and returns the history. Fails if a worker panicked or does not stop in time.
+    /// Waits for the calls in flight, and returns the history. Fails if a worker panicked or does
+    /// not stop in time.
     pub async fn finish(mut self) -> Result<History> {
         self.shared.stop.send_replace(true);
         let ending = async {

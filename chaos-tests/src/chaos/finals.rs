@@ -1,4 +1,5 @@
-//! Reads the final state through several clients, once all effects have settled or the timeout has passed.
+//! Reads the final state through several clients, once all effects have settled or the timeout has
+//! passed.
 
 use crate::history::{Finals, History};
 use crate::hook::Hook;
@@ -16,7 +17,8 @@ const AT_ONCE: usize = 8;
 /// The pause before rereading customers with pending actions or timers.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// Reads every customer's timeline. Those with pending actions or timers are reread until they settle or `patience` runs out.
+/// Reads every customer's timeline. Those with pending actions or timers are reread until they
+/// settle or `patience` runs out.
 pub async fn read(
     clients: &[Client],
     history: &History,

@@ -1,5 +1,5 @@
-//! Faults that start and end with a healthy cluster: rolling restarts, membership changes and disk damage. At most one node is
-//! damaged at a time, so no data may be lost.
+//! Faults that start and end with a healthy cluster: rolling restarts, membership changes and disk
+//! damage. At most one node is damaged at a time, so no data may be lost.
 
 use super::nemesis::{About, Nemesis, brief};
 use super::plan::{Draw, Kind};
@@ -109,7 +109,8 @@ impl Nemesis {
             (format!("{}, {room} bytes left", self.named(place)), &["the disk is full"])
         } else {
             faults.sync_fails(true)?;
-            // A failure in the Raft log mentions "sync", whereas one in the history store has only the OS error text.
+            // A failure in the Raft log mentions "sync", whereas one in the history store has only
+            // the OS error text.
             (self.named(place), &["sync", "Input/output error"])
         };
         let ended = self.cluster.ended(place).await;
@@ -152,7 +153,8 @@ impl Nemesis {
         Ok((what, came))
     }
 
-    /// Damages a file. The node must refuse to start and say why, report the damage and hand over its shards, or recover fully.
+    /// Damages a file. The node must refuse to start and say why, report the damage and hand over
+    /// its shards, or recover fully.
     async fn damage(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         if draw.how.is_multiple_of(2) {
@@ -191,7 +193,8 @@ impl Nemesis {
                             return self.replace(place, what, &came).await;
                         }
                         Err(error) if self.cluster.lives(place) => return Err(error),
-                        // A compaction has reached the damage in the meantime, and stopped the node.
+                        // A compaction has reached the damage in the meantime, and stopped the
+                        // node.
                         Err(_) => {}
                     }
                 }
@@ -210,7 +213,8 @@ impl Nemesis {
         self.replace(place, what, &came).await
     }
 
-    /// The damage that a node reports once it has verified its history. Such a node must hand over its shards.
+    /// The damage that a node reports once it has verified its history. Such a node must hand over
+    /// its shards.
     async fn reported_damage(&self, place: usize) -> Result<Option<String>> {
         let found = self.cluster.history_damage(place).await?;
         if found.is_some() {

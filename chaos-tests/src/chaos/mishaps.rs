@@ -1,4 +1,5 @@
-//! Lost disks, copied data directories, new addresses and restores, in a healthy cluster under load.
+//! Lost disks, copied data directories, new addresses and restores, in a healthy cluster under
+//! load.
 
 use super::nemesis::Nemesis;
 use super::plan::Draw;
@@ -18,7 +19,8 @@ impl Nemesis {
         self.replace(place, self.named(place), "refused, and joined again").await
     }
 
-    /// Starts a copy of a node, first alongside the original and then instead of it. Both must be refused.
+    /// Starts a copy of a node, first alongside the original and then instead of it. Both must be
+    /// refused.
     pub(super) async fn copy(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         self.cluster.kill(place)?;

@@ -1,4 +1,5 @@
-//! Injects the faults of a [`Schedule`](super::plan::Schedule) one step at a time, repairs them and records the results.
+//! Injects the faults of a [`Schedule`](super::plan::Schedule) one step at a time, repairs them and
+//! records the results.
 
 use super::clients::journey;
 use super::plan::{Draw, Kind, Step};

@@ -1,5 +1,5 @@
-//! The schedule of faults in a chaos run. A seed always gives the same steps, whatever their results, but their targets depend on
-//! the members at the time.
+//! The schedule of faults in a chaos run. A seed always gives the same steps, whatever their
+//! results, but their targets depend on the members at the time.
 
 use crate::chance;
 use rand::RngExt;
@@ -100,8 +100,8 @@ impl Kind {
         }
     }
 
-    /// Whether this fault can overlap with another. The rest need a healthy cluster, because only a minority may be damaged at a
-    /// time.
+    /// Whether this fault can overlap with another. The rest need a healthy cluster, because only a
+    /// minority may be damaged at a time.
     pub fn is_light(self) -> bool {
         !matches!(
             self,

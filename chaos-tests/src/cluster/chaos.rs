@@ -1,4 +1,5 @@
-//! Cluster operations for chaos runs: starting nodes without waiting, and finding those that have exited.
+//! Cluster operations for chaos runs: starting nodes without waiting, and finding those that have
+//! exited.
 
 use super::{Cluster, LEAVE, WHOLE};
 use crate::faults::Faults;
@@ -94,7 +95,8 @@ impl Cluster {
         file.map_or(0, |file| file.len())
     }
 
-    /// Returns the last `error:` line after byte `since` of a node's stderr, or all of that output if there is no such line.
+    /// Returns the last `error:` line after byte `since` of a node's stderr, or all of that output
+    /// if there is no such line.
     pub async fn last_error(&self, place: usize, since: u64) -> Result<String> {
         let file = self.nodes[place].stderr_file();
         let mut all = String::new();

@@ -1,8 +1,9 @@
-//! Generates a seeded log with the bank's columns and activities, and the flaws of real exports: simultaneous events, late
-//! events, duplicate rows, applications that predate the log, and resubmissions.
+//! Generates a seeded log with the bank's columns and activities, and the flaws of real exports:
+//! simultaneous events, late events, duplicate rows, applications that predate the log, and
+//! resubmissions.
 //!
-//! No event is reported before its application's submission, if the log has one. A `no_match` signal is not stored, so a second
-//! import would process it again with a different result.
+//! No event is reported before its application's submission, if the log has one. A `no_match`
+//! signal is not stored, so a second import would process it again with a different result.
 
 use super::{Log, Row};
 use crate::chance;

@@ -1,4 +1,5 @@
-//! Acknowledged signals are never lost: the server still has every receipt that it issued, unchanged.
+//! Acknowledged signals are never lost: the server still has every receipt that it issued,
+//! unchanged.
 
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_client::{Client, Receipt};

@@ -1,5 +1,6 @@
-//! Commit, then act: every webhook is in the timeline before it is sent, and every one that is marked as done was sent. All
-//! attempts have the same body and idempotency key, unless a manual retry requested a new key.
+//! Commit, then act: every webhook is in the timeline before it is sent, and every one that is
+//! marked as done was sent. All attempts have the same body and idempotency key, unless a manual
+//! retry requested a new key.
 
 use super::{events, timeline};
 use crate::hook::Got;
@@ -25,7 +26,8 @@ pub async fn commit_then_act(
     acted(customer, &execution.id, &entries, got, 0)
 }
 
-/// Checks a timeline that has already been read. The owner's clock may be up to `ahead` microseconds ahead of the receiver's.
+/// Checks a timeline that has already been read. The owner's clock may be up to `ahead`
+/// microseconds ahead of the receiver's.
 pub fn acted(
     customer: &Identifier,
     execution: &str,

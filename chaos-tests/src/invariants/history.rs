@@ -1,5 +1,5 @@
-//! The invariants of a chaos run. Each checker is a pure function that compares the clients' [`crate::history`] with the final
-//! state.
+//! The invariants of a chaos run. Each checker is a pure function that compares the clients'
+//! [`crate::history`] with the final state.
 
 pub mod at_most_once;
 pub mod effects;

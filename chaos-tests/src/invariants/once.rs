@@ -1,5 +1,5 @@
-//! Applied at most once: no signal, timer or command occurs twice in a customer's timeline, and each execution's events are
-//! numbered consecutively.
+//! Applied at most once: no signal, timer or command occurs twice in a customer's timeline, and
+//! each execution's events are numbered consecutively.
 
 use super::records;
 use anyhow::{Result, ensure};
@@ -36,7 +36,8 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
         }
         for part in &entry.parts {
             for event in &part.events {
-                // An event without an execution records a refused entry, and is not part of any sequence.
+                // An event without an execution records a refused entry, and is not part of any
+                // sequence.
                 if part.execution.is_empty() {
                     continue;
                 }

@@ -1,4 +1,5 @@
-//! Receipts are accurate: each names its signal's decision and log position, and the effect on each execution.
+//! Receipts are accurate: each names its signal's decision and log position, and the effect on each
+//! execution.
 
 use super::timeline;
 use anyhow::{Context, Result, ensure};

@@ -1,4 +1,5 @@
-//! The invariants of simulations. Each checker compares the clients' responses with the final lists or customer histories.
+//! The invariants of simulations. Each checker compares the clients' responses with the final lists
+//! or customer histories.
 
 pub mod at_most_once;
 pub mod audiences;

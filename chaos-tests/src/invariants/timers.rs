@@ -1,5 +1,5 @@
-//! Timers are neither lost nor early. Unless it is cancelled, each timer fires exactly once, at or after its due time. No timer
-//! fires after its visit has ended.
+//! Timers are neither lost nor early. Unless it is cancelled, each timer fires exactly once, at or
+//! after its due time. No timer fires after its visit has ended.
 
 use super::timeline;
 use anyhow::{Result, ensure};
@@ -21,8 +21,8 @@ pub struct Fired {
     pub at: i64,
 }
 
-/// Checks an execution's timers, and returns those that fired. Any that was due at least a second before `now` (in microseconds)
-/// must have fired.
+/// Checks an execution's timers, and returns those that fired. Any that was due at least a second
+/// before `now` (in microseconds) must have fired.
 pub async fn timers_are_neither_lost_nor_early(
     client: &Client,
     customer: &Identifier,
@@ -81,7 +81,8 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
     if !ended {
         for (key, due) in &armed {
             let done = fired.iter().any(|f| (f.visit, f.place.clone(), f.round) == *key);
-            // If a repeating timer has been rearmed, only its latest round can still be outstanding.
+            // If a repeating timer has been rearmed, only its latest round can still be
+            // outstanding.
             let newer = armed.keys().any(|(v, p, r)| (v, p) == (&key.0, &key.1) && *r > key.2);
             ensure!(
                 done || newer || *due + 1_000_000 > now,

@@ -46,7 +46,8 @@ impl Server {
         self.setup.env.push((key.to_owned(), value.to_owned()));
     }
 
-    /// Launches the server if necessary, and checks that it prints `words` and exits with code 5 (unsafe data).
+    /// Launches the server if necessary, and checks that it prints `words` and exits with code 5
+    /// (unsafe data).
     pub async fn is_refused(&mut self, words: &str) -> Result<()> {
         if !self.runs() {
             self.launch()?;

@@ -13,7 +13,8 @@ const LISTS: u64 = 3;
 /// A client that makes one call at a time.
 #[derive(Default)]
 pub(super) struct Client {
-    /// The call in flight, the node that it went to, and that node's incarnation ([`Node::life`]) at the time.
+    /// The call in flight, the node that it went to, and that node's incarnation ([`Node::life`])
+    /// at the time.
     calling: Option<(Calling, NodeId, Option<u64>)>,
     /// The earliest time of its next call.
     rests_until: u64,

@@ -1,5 +1,5 @@
-//! Simulated system clocks. A minority of them jump forwards or backwards, and the production [`Trust`] logic must detect that by
-//! comparing clocks between nodes.
+//! Simulated system clocks. A minority of them jump forwards or backwards, and the production
+//! [`Trust`] logic must detect that by comparing clocks between nodes.
 
 use super::shards::replica::EPOCH;
 use super::{STEP, Simulation};
@@ -15,14 +15,16 @@ use tokio::sync::watch;
 const COMPARE_EVERY: u64 = 20 * STEP;
 /// The sizes of jumps, in milliseconds.
 const JUMPS: [i64; 6] = [300, 1_500, 6_000, 60_000, 3_600_000, 30 * 86_400_000];
-/// The largest error that a clock jump can cause without the comparison between nodes detecting it, in microseconds.
+/// The largest error that a clock jump can cause without the comparison between nodes detecting it,
+/// in microseconds.
 pub(super) const UNDETECTABLE: i64 = TOLERANCE.0 + 2 * NEGLIGIBLE.0;
 
 /// The clocks of one machine. Its monotonic clock is the simulated time.
 pub struct NodeClock {
     /// The system clock's constant offset from true time, in microseconds.
     skew: i64,
-    /// The size of the current clock jump, which is added to `skew`, and the simulated time at which it ends.
+    /// The size of the current clock jump, which is added to `skew`, and the simulated time at
+    /// which it ends.
     jump: Mutex<(i64, u64)>,
     trust: Mutex<Trust>,
     confirmed: watch::Sender<bool>,
@@ -66,7 +68,8 @@ impl NodeClock {
         self.confirmed.subscribe()
     }
 
-    /// Simulates one of three restarts at random: of the process alone, of the whole machine, or with the saved clock state lost.
+    /// Simulates one of three restarts at random: of the process alone, of the whole machine, or
+    /// with the saved clock state lost.
     pub(super) fn restart(&self, now: u64, dice: &mut Dice) {
         let saved = *self.remembered.lock();
         let rebooted = Remembered { steady: None, ..saved };
@@ -92,7 +95,8 @@ impl NodeClock {
 }
 
 impl Simulation {
-    /// Makes one node's clock wrong for up to half a minute, provided that a majority stays correct.
+    /// Makes one node's clock wrong for up to half a minute, provided that a majority stays
+    /// correct.
     pub(super) fn jump_clock(&mut self) {
         let wrong = self.nodes.values().filter_map(|node| node.clocks.jumped(self.now));
         if 2 * (wrong.count() + 1) >= self.nodes.len() {
@@ -111,8 +115,9 @@ impl Simulation {
         }
     }
 
-    /// Makes each node compare its clock with its reachable peers, and checks every trusted time against the true time. A slow
-    /// clock is a violation too, because timers armed with it would fire early.
+    /// Makes each node compare its clock with its reachable peers, and checks every trusted time
+    /// against the true time. A slow clock is a violation too, because timers armed with it would
+    /// fire early.
     pub(super) fn compare_clocks(&self) {
         let now = self.now;
         if self.plan.clock_jumps == 0 || !now.is_multiple_of(COMPARE_EVERY) {

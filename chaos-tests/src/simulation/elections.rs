@@ -1,5 +1,5 @@
-//! Checks that elections happen only when needed. An owner must keep its groups during a brief freeze or when all disks are slow,
-//! and must be replaced promptly when it fails.
+//! Checks that elections happen only when needed. An owner must keep its groups during a brief
+//! freeze or when all disks are slow, and must be replaced promptly when it fails.
 
 use super::nemesis::SHORT_FREEZE;
 use super::net::Wires;
@@ -11,7 +11,8 @@ use sojourn_cluster::{GroupId, NodeId, Role};
 const SECOND: u64 = 1_000_000;
 const SLOW_WRITE: u64 = 500_000;
 
-/// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of losing an owner.
+/// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of
+/// losing an owner.
 pub fn check(plan: &Plan) -> Result<Verdict> {
     let mut simulation =
         Simulation::begin(&Plan { wires: Wires::GOOD, fault_phase: 0, ..plan.clone() })?;
@@ -37,7 +38,8 @@ impl Simulation {
         self.nodes.values().for_each(|node| node.delay_writes(micros));
     }
 
-    /// Every replica's term and role. An owner's role includes its epoch, so even a brief loss of ownership shows.
+    /// Every replica's term and role. An owner's role includes its epoch, so even a brief loss of
+    /// ownership shows.
     fn roles(&self, groups: &[GroupId]) -> Vec<(u64, Role)> {
         groups
             .iter()
@@ -63,7 +65,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Injects the fault that the seed selects. Returns the fault's name, and how many seconds the other nodes have to take over.
+    /// Injects the fault that the seed selects. Returns the fault's name, and how many seconds the
+    /// other nodes have to take over.
     fn disable(&mut self, victim: NodeId) -> Result<(&'static str, u64)> {
         let node = self.nodes.get_mut(&victim).context("no such node")?;
         Ok(match self.plan.seed % 7 {

@@ -1,6 +1,7 @@
 //! A simple replicated state machine: append-only lists of IDs, with their own history store.
 //!
-//! A list exposes every fault of a log, because lost, repeated and reordered entries are all visible in it.
+//! A list exposes every fault of a log, because lost, repeated and reordered entries are all
+//! visible in it.
 
 use super::record::Record;
 use bytes::Bytes;
@@ -57,7 +58,8 @@ impl Lists {
 struct Pages {
     lines: BTreeMap<Position, Append>,
     upto: Option<Position>,
-    /// The position and manifest of the latest checkpoint. A rebuild stops there, even if history continues.
+    /// The position and manifest of the latest checkpoint. A rebuild stops there, even if history
+    /// continues.
     manifest: Option<(Position, Vec<u8>)>,
 }
 
@@ -138,7 +140,8 @@ fn numbers<const N: usize>(bytes: &[u8]) -> Option<[u64; N]> {
 
 struct ListCut {
     at: Position,
-    /// The checkpoint's remaining chunks, in reverse order: one for each list, and one for the hash chain.
+    /// The checkpoint's remaining chunks, in reverse order: one for each list, and one for the hash
+    /// chain.
     chunks: Vec<Vec<u8>>,
     state: Arc<Mutex<State>>,
     chronicle: Arc<Chronicle>,

@@ -1,5 +1,5 @@
-//! Membership changes that replace a voter with a spare node. Each step goes to the group's current owner. As in the real
-//! executor, a node deletes its replica only after its removal is committed.
+//! Membership changes that replace a voter with a spare node. Each step goes to the group's current
+//! owner. As in the real executor, a node deletes its replica only after its removal is committed.
 
 use super::Simulation;
 use super::node::{Node, Part};
@@ -21,9 +21,9 @@ pub(super) struct Moves {
     under_way: BTreeMap<GroupId, Move>,
     /// The node that has lost its disk.
     lost: Option<NodeId>,
-    /// The groups that have elected their first owner. No disk is destroyed until all have, because voters that have voted but
-    /// have no log entry yet cannot proceed without the first candidate. Real nodes avoid this by creating each group with a
-    /// single voter.
+    /// The groups that have elected their first owner. No disk is destroyed until all have, because
+    /// voters that have voted but have no log entry yet cannot proceed without the first candidate.
+    /// Real nodes avoid this by creating each group with a single voter.
     begun: BTreeSet<GroupId>,
 }
 
@@ -36,7 +36,8 @@ struct Move {
     ready: Arc<Mutex<bool>>,
     /// Whether a linearizable read has confirmed that the change is committed.
     confirmed: Arc<Mutex<bool>>,
-    /// The node that is running the current step, its incarnation, and a flag that is set when the step finishes.
+    /// The node that is running the current step, its incarnation, and a flag that is set when the
+    /// step finishes.
     asked: Option<(NodeId, Option<u64>, Arc<Mutex<bool>>)>,
     look_at: u64,
 }
@@ -48,7 +49,8 @@ impl Simulation {
         self.replace_voter(group);
     }
 
-    /// Destroys a node and its data. This happens at most once per simulation, and only if another node can replace it.
+    /// Destroys a node and its data. This happens at most once per simulation, and only if another
+    /// node can replace it.
     pub(super) fn lose_disk(&mut self, id: NodeId) {
         if !self.has_lost_disk()
             && self.all_groups_have_begun()
@@ -197,8 +199,8 @@ impl Simulation {
         false
     }
 
-    /// Confirms with the owner that the change is committed, then makes former members delete their replicas. Returns `false`
-    /// while the confirmation is pending.
+    /// Confirms with the owner that the change is committed, then makes former members delete their
+    /// replicas. Returns `false` while the confirmation is pending.
     fn let_go(&mut self, group: GroupId, change: &mut Move, owner: NodeId) -> bool {
         let Some(node) = self.nodes.get(&owner) else {
             return false;
@@ -214,7 +216,8 @@ impl Simulation {
             node.spawn(async move {
                 let until = Instant::now() + WITHIN;
                 if let Ok(applied) = replica.group.read_index(until).await {
-                    // An owner sees a membership before it is committed, so check that it has been applied.
+                    // An owner sees a membership before it is committed, so check that it has been
+                    // applied.
                     let members = replica.group.members();
                     let settled = members.learners.is_empty() && !members.changing;
                     *confirmed.lock() =

@@ -165,7 +165,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Runs without faults until the cluster has recovered. Returns the conditions that are still unmet at the deadline.
+    /// Runs without faults until the cluster has recovered. Returns the conditions that are still
+    /// unmet at the deadline.
     pub(super) fn settle(&mut self) -> Result<Vec<String>> {
         let until = self.now + self.plan.calm * 1_000;
         let quiet = self.now + self.plan.quiet * 1_000;
@@ -181,7 +182,8 @@ impl Simulation {
         }
     }
 
-    /// Picks a random partition: a split, an isolated node, a one-way cut, or two sides bridged by one node.
+    /// Picks a random partition: a split, an isolated node, a one-way cut, or two sides bridged by
+    /// one node.
     fn some_cut(&mut self) -> BTreeSet<(NodeId, NodeId)> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         let kind = self.dice.below(4);

@@ -1,7 +1,7 @@
 //! A simulated network that delays, duplicates, reorders and drops messages.
 //!
-//! Each node has its own runtime and clock. Messages are delivered only between steps, so no node can react to an event that has
-//! not happened yet.
+//! Each node has its own runtime and clock. Messages are delivered only between steps, so no node
+//! can react to an event that has not happened yet.
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -172,7 +172,8 @@ impl Net {
         state.blocked = blocked;
     }
 
-    /// Drops only a node's outgoing Raft append requests, so that it looks alive but replicates nothing.
+    /// Drops only a node's outgoing Raft append requests, so that it looks alive but replicates
+    /// nothing.
     pub fn set_stuck(&self, node: Option<NodeId>) {
         self.state.lock().stuck = node;
     }
@@ -209,7 +210,8 @@ impl Net {
             let is_call = matches!(envelope.message, Message::Question { .. } | Message::Begin(_));
             if state.cut.contains(&direction) || (is_call && state.blocked.contains(&direction)) {
                 state.lost += 1;
-                // As with TCP, a snapshot stream cannot lose a single message. The whole stream breaks instead.
+                // As with TCP, a snapshot stream cannot lose a single message. The whole stream
+                // breaks instead.
                 if let Some((id, _)) = envelope.message.on_stream() {
                     state.break_streams_at(id);
                 }

@@ -1,4 +1,5 @@
-//! A simulated node: the real cluster host with its own runtime and clock, on disks that survive restarts.
+//! A simulated node: the real cluster host with its own runtime and clock, on disks that survive
+//! restarts.
 //!
 //! A crash drops the runtime with all its tasks, so it can strike at any await point.
 
@@ -77,7 +78,8 @@ impl Replica {
 }
 
 thread_local! {
-    /// The node that is running on this thread, and when it started, both in simulated time and on its runtime's clock.
+    /// The node that is running on this thread, and when it started, both in simulated time and on
+    /// its runtime's clock.
     static RUNNING: Cell<Option<(NodeId, u64, Instant)>> = const { Cell::new(None) };
 }
 
@@ -127,8 +129,8 @@ pub struct Node {
 }
 
 impl Node {
-    /// Creates a stopped node with empty disks, whose clock is `skew` microseconds ahead. `common` is given only when simulating
-    /// shards.
+    /// Creates a stopped node with empty disks, whose clock is `skew` microseconds ahead. `common`
+    /// is given only when simulating shards.
     pub fn new(
         id: NodeId,
         net: Arc<Net>,
@@ -164,7 +166,8 @@ impl Node {
         self.run.is_some()
     }
 
-    /// The node's incarnation number, or `None` while it is stopped. Calls to an earlier incarnation never return.
+    /// The node's incarnation number, or `None` while it is stopped. Calls to an earlier
+    /// incarnation never return.
     pub fn life(&self) -> Option<u64> {
         self.run.as_ref().map(|_| self.lives)
     }
@@ -191,7 +194,8 @@ impl Node {
             checkpoints: self.checkpoints.clone(),
             executor: running.clone(),
         };
-        // Scale the byte limits up for shards, whose log entries are several times larger than those of lists.
+        // Scale the byte limits up for shards, whose log entries are several times larger than
+        // those of lists.
         let scale = if self.common.is_some() { 6 } else { 1 };
         let cfg = HostConfig {
             node: self.id,
@@ -242,7 +246,8 @@ impl Node {
         self.begin_part(id, false);
     }
 
-    /// Implements [`Node::take_part`]. `again` is set when reopening a replica that has closed itself.
+    /// Implements [`Node::take_part`]. `again` is set when reopening a replica that has closed
+    /// itself.
     fn begin_part(&mut self, id: GroupId, again: bool) {
         let Some(run) = &self.run else {
             return;
@@ -258,7 +263,8 @@ impl Node {
         if matches!(part, Part::Leaves) {
             self.chronicles.remove(&id);
             let forgotten = self.forgotten.clone();
-            // A restarted node repeats the deletion, and must not rejoin the group until that has finished.
+            // A restarted node repeats the deletion, and must not rejoin the group until that has
+            // finished.
             forgotten.lock().remove(&id);
             run.runtime.spawn(async move {
                 if let Some(ReplicaState::Shard(_, lead)) =
@@ -267,8 +273,8 @@ impl Node {
                     lead.stop.cancel();
                 }
                 if let Some(shards) = shards {
-                    // Use the same order as a real node: mark the replica as deleted, delete its history, then its log and
-                    // checkpoints.
+                    // Use the same order as a real node: mark the replica as deleted, delete its
+                    // history, then its log and checkpoints.
                     while host.mark_forgotten(id).await.is_err() || shards.forget(id).is_err() {
                         tokio::time::sleep(Duration::from_millis(50)).await;
                     }
@@ -346,7 +352,8 @@ impl Node {
         self.begin_part(id, true);
     }
 
-    /// Whether the node can join a group: it is running, is not a member, and has no data left from an earlier membership.
+    /// Whether the node can join a group: it is running, is not a member, and has no data left from
+    /// an earlier membership.
     pub fn is_spare(&mut self, id: GroupId) -> bool {
         if self.forgotten.lock().remove(&id) {
             self.parts.remove(&id);
@@ -457,7 +464,8 @@ impl Node {
         self.log.lose_writes(count);
     }
 
-    /// Whether the node is running, and each of its replicas has caught up with its peers since then.
+    /// Whether the node is running, and each of its replicas has caught up with its peers since
+    /// then.
     pub fn trusts_its_logs(&self) -> bool {
         let is_trusted = |id: GroupId| {
             let trust = self.replica(id).map(|replica| replica.group.log_trust());

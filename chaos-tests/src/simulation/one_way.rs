@@ -1,4 +1,5 @@
-//! One-way partitions, as a firewall causes them: calls in one direction fail, while calls in the other are answered.
+//! One-way partitions, as a firewall causes them: calls in one direction fail, while calls in the
+//! other are answered.
 
 use super::Simulation;
 use anyhow::Result;
@@ -12,11 +13,13 @@ const HAND_OVER_EVERY: u64 = 1_000_000;
 const TRANSFER_WITHIN: Duration = Duration::from_secs(5);
 /// How long the other nodes have to take over, in microseconds.
 const TAKEN_OVER_WITHIN: u64 = 12_000_000;
-/// How long the other nodes must own every group without interruption after taking over, in microseconds.
+/// How long the other nodes must own every group without interruption after taking over, in
+/// microseconds.
 const STABLE_FOR: u64 = 3_000_000;
 
 impl Simulation {
-    /// Makes nodes that are unfit to be owners hand over their groups, as a real node's leader balancer does.
+    /// Makes nodes that are unfit to be owners hand over their groups, as a real node's leader
+    /// balancer does.
     pub(super) fn hand_over_if_impaired(&self) {
         if !self.now.is_multiple_of(HAND_OVER_EVERY) {
             return;
@@ -38,8 +41,8 @@ impl Simulation {
         }
     }
 
-    /// Blocks the calls to or from one node of a healthy cluster. Returns a violation unless the others take over and keep its
-    /// groups.
+    /// Blocks the calls to or from one node of a healthy cluster. Returns a violation unless the
+    /// others take over and keep its groups.
     pub(super) fn partition_one_way(&mut self) -> Result<Option<String>> {
         let victim = 1 + self.dice.below(self.plan.nodes);
         let is_inbound = self.dice.once_in(2);

@@ -1,4 +1,5 @@
-//! Records the observations of clients and replicas for the checkers. Times are simulated microseconds.
+//! Records the observations of clients and replicas for the checkers. Times are simulated
+//! microseconds.
 //!
 //! Diverging replicas and two owners in one term are detected here, as soon as they occur.
 

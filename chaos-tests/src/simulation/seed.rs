@@ -1,6 +1,7 @@
 //! Derives a simulation's size, duration and fault rates from its seed.
 //!
-//! Each seed turns some kinds of fault off, so that one fault cannot always hide the bugs that another would expose.
+//! Each seed turns some kinds of fault off, so that one fault cannot always hide the bugs that
+//! another would expose.
 
 use super::net::Wires;
 use sojourn_cluster::sim::Dice;
@@ -30,7 +31,8 @@ pub struct Plan {
     pub fault_phase: u64,
     /// The time allowed for recovery after the faults.
     pub calm: u64,
-    /// The minimum running time after the faults, in which background work must proceed without being prompted by clients.
+    /// The minimum running time after the faults, in which background work must proceed without
+    /// being prompted by clients.
     pub quiet: u64,
     /// The number of clients. Each makes one call at a time.
     pub clients: u64,
@@ -60,7 +62,8 @@ pub struct Plan {
     pub damage: Rate,
     /// The maximum latency of a log write, in microseconds.
     pub write_takes: u64,
-    /// How often a history write fails, which stops the node. This field and the following ones apply only to shards.
+    /// How often a history write fails, which stops the node. This field and the following ones
+    /// apply only to shards.
     pub histories: Rate,
     /// The maximum clock skew, in microseconds.
     pub skew: i64,
@@ -78,8 +81,8 @@ pub struct Plan {
     pub merges: Rate,
     /// How often an operator starts a batch. This has no effect unless `merges` is on too.
     pub batches: Rate,
-    /// How often a client of the audience workload sends a signal, merges customers or edits an audience. This is 0 for every
-    /// seed, and must be set explicitly.
+    /// How often a client of the audience workload sends a signal, merges customers or edits an
+    /// audience. This is 0 for every seed, and must be set explicitly.
     pub audiences: Rate,
 }
 

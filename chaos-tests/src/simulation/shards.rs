@@ -1,6 +1,7 @@
-//! Simulations in which every group but the catalog's is a real shard, with its owner, proposer, actors, scheduler, receipts and
-//! history. The clock, the history's disk, the endpoint and the catalog are simulated. Catalog changes reach each node at a
-//! different time (`publishing`). APIs and forwarding are not included.
+//! Simulations in which every group but the catalog's is a real shard, with its owner, proposer,
+//! actors, scheduler, receipts and history. The clock, the history's disk, the endpoint and the
+//! catalog are simulated. Catalog changes reach each node at a different time (`publishing`). APIs
+//! and forwarding are not included.
 
 pub mod audiences;
 pub mod backups;
@@ -25,7 +26,8 @@ use std::sync::Arc;
 
 /// Mixed into the seed to give operators and publishers their own random numbers.
 pub const OPERATORS: u64 = 0x4a4d_0001;
-/// How many resume commands each customer gets after the faults, since not every call reaches the owner.
+/// How many resume commands each customer gets after the faults, since not every call reaches the
+/// owner.
 pub const RESUMES: u64 = 3;
 
 impl Simulation {

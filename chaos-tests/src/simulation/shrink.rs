@@ -1,5 +1,5 @@
-//! Shrinks a failing simulation to one that still fails, with fewer faults, fewer clients and a shorter run. The caller runs each
-//! candidate and decides whether it fails.
+//! Shrinks a failing simulation to one that still fails, with fewer faults, fewer clients and a
+//! shorter run. The caller runs each candidate and decides whether it fails.
 
 use super::net::Wires;
 use super::seed::Plan;

@@ -55,9 +55,9 @@ pub struct Ended {
 }
 
 impl Simulation {
-    /// Whether to check liveness at this step. With shards, that reads all history, so usually only one step in twenty is
-    /// checked. The check needs a moment when no entry is in flight, which busy clients make rare, so near the deadline every
-    /// step is checked.
+    /// Whether to check liveness at this step. With shards, that reads all history, so usually only
+    /// one step in twenty is checked. The check needs a moment when no entry is in flight, which
+    /// busy clients make rare, so near the deadline every step is checked.
     pub(super) fn looks(&self, quiet: u64, until: u64) -> bool {
         let is_sampled = (self.now / STEP).is_multiple_of(20) || self.now + LAST_LOOKS >= until;
         self.common.is_none() || (self.now >= quiet && is_sampled)

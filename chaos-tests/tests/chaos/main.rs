@@ -1,5 +1,6 @@
-//! End-to-end tests with real processes, sockets and kills, and the simulations. Each module except `support` is an area
-//! of `.ci/slow`. A randomised test prints its seed, and `SOJOURN_SEED` sets it.
+//! End-to-end tests with real processes, sockets and kills, and the simulations. Each module except
+//! `support` is an area of `.ci/slow`. A randomised test prints its seed, and `SOJOURN_SEED` sets
+//! it.
 
 mod access;
 mod actions;

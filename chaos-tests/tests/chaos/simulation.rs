@@ -1,16 +1,18 @@
-//! Runs simulations with fixed seeds. To explore new seeds, use the `simulation` binary (`docs/develop/deep-testing.md`).
+//! Runs simulations with fixed seeds. To explore new seeds, use the `simulation` binary
+//! (`docs/develop/deep-testing.md`).
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::simulation::seed::Plan;
 use sojourn_chaos_tests::simulation::{self, Verdict};
 
-/// Regression seeds, each of which once exposed a bug. When you append one, move the first to `KEPT_LONG`, which `.ci/slow
-/// simulation` runs.
+/// Regression seeds, each of which once exposed a bug. When you append one, move the first to
+/// `KEPT_LONG`, which `.ci/slow simulation` runs.
 const KEPT: [u64; 3] = [24809, 50197, 50518];
 const KEPT_LONG: [u64; 18] =
     [1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247];
 
-/// Regression seeds for the slower simulations of shards. They were found before operator commands and publishing were simulated.
+/// Regression seeds for the slower simulations of shards. They were found before operator commands
+/// and publishing were simulated.
 const KEPT_OF_SHARDS: [u64; 1] = [401123];
 const KEPT_OF_SHARDS_LONG: [u64; 7] = [279, 606, 774, 50133, 50202, 100531, 200034];
 
@@ -59,7 +61,8 @@ fn a_simulation_loses_a_disk_and_restores_its_backups() -> Result<()> {
     let ended = simulation::run(&Plan {
         nodes: 4,
         moves: 0,
-        // Turn off the faults that stop nodes. A backup takes seconds, so they would rarely let one finish.
+        // Turn off the faults that stop nodes. A backup takes seconds, so they would rarely let one
+        // finish.
         crashes: 0,
         disks: 0,
         histories: 0,
@@ -196,7 +199,8 @@ fn owners_are_replaced_only_when_they_are_gone() -> Result<()> {
     Ok(())
 }
 
-/// Runs a plan, and fails on any violation. The command in the error assumes that the plan has no clock jumps and no damage.
+/// Runs a plan, and fails on any violation. The command in the error assumes that the plan has no
+/// clock jumps and no damage.
 fn ends_clean(plan: &Plan) -> Result<()> {
     let ended = simulation::run(plan)?;
     ensure!(

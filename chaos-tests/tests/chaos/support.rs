@@ -54,7 +54,8 @@ pub async fn execution(client: &Client, who: &Identifier, journey: &str) -> Resu
     answer.execution.context("the answer has no execution")
 }
 
-/// Waits until the customer's latest execution satisfies `wanted`. `what` describes the condition in the timeout error.
+/// Waits until the customer's latest execution satisfies `wanted`. `what` describes the condition
+/// in the timeout error.
 pub async fn until_execution(
     client: &Client,
     who: &Identifier,

@@ -160,7 +160,8 @@ fn address(mailbox: &str) -> String {
 }
 
 impl RuleArgs {
-    /// Removes the matching rule from the settings and returns it. If there is none, returns a new rule as `Err`.
+    /// Removes the matching rule from the settings and returns it. If there is none, returns a new
+    /// rule as `Err`.
     fn take(&self, settings: &mut AlertSettings) -> Result<AlertRule, AlertRule> {
         let kind = match self.kind {
             Kind::Stalled => AlertKind::Stalled,

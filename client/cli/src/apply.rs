@@ -1,7 +1,8 @@
 //! `apply` and `pull`: keep a workspace's definitions in a directory.
 //!
-//! `apply` compares the directory with the workspace and builds the requests that the single commands would send. The server
-//! rehearses all of them against a copy of its catalog, and they are sent only if none fails.
+//! `apply` compares the directory with the workspace and builds the requests that the single
+//! commands would send. The server rehearses all of them against a copy of its catalog, and they
+//! are sent only if none fails.
 
 mod cautions;
 mod connections;
@@ -47,7 +48,8 @@ pub struct ApplyArgs {
     /// Also delete the journeys, templates and other objects that have no file
     #[arg(long)]
     prune: bool,
-    /// What to do about objects that were changed outside `apply` [default: ask in a terminal, otherwise overwrite with a warning]
+    /// What to do about objects that were changed outside `apply` [default: ask in a terminal,
+    /// otherwise overwrite with a warning]
     #[arg(long, value_name = "ACTION")]
     on_drift: Option<OnDrift>,
     /// Name to look up under `per_workspace` in the files [default: the workspace's name]
@@ -129,7 +131,8 @@ async fn prepare(
     let (mut client, mut plan) = check_directory(args, args.on_drift, global).await?;
     let asks = args.on_drift.is_none() && !args.dry_run && output.is_interactive();
     let mut answered = Vec::new();
-    // The workspace can change while the prompt is open, so plan again after each answer, and ask about any new drift.
+    // The workspace can change while the prompt is open, so plan again after each answer, and ask
+    // about any new drift.
     while asks && plan.drift.iter().any(|drift| !answered.contains(drift)) {
         answered = plan.drift;
         for drift in &answered {
@@ -141,7 +144,8 @@ async fn prepare(
     Ok((client, plan))
 }
 
-/// Plans the changes. If a file cannot be read, the plan has only problems, and no server is called.
+/// Plans the changes. If a file cannot be read, the plan has only problems, and no server is
+/// called.
 async fn check_directory(
     args: &ApplyArgs,
     on_drift: Option<OnDrift>,
@@ -177,7 +181,8 @@ async fn check_directory(
         }
     })?;
     if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
-        // Skipped files become errors, because one of them may define an object that --prune is about to delete.
+        // Skipped files become errors, because one of them may define an object that --prune is
+        // about to delete.
         for skipped in &mut unread.problems {
             skipped.detail.warning = false;
             skipped.detail.help =
@@ -227,7 +232,8 @@ async fn check(
     Ok(plan)
 }
 
-/// Makes the changes in order, and stops at the first that fails. Returns the status of each, and why it stopped.
+/// Makes the changes in order, and stops at the first that fails. Returns the status of each, and
+/// why it stopped.
 async fn execute(
     client: &Client,
     plan: &mut Plan,
@@ -251,7 +257,8 @@ async fn execute(
             }
             Err(error) => {
                 plan.problems.push(change.failure(&error.text));
-                // The server saves an integration in several steps, so a failure may leave it partly saved.
+                // The server saves an integration in several steps, so a failure may leave it
+                // partly saved.
                 let exit = match error.exit {
                     Exit::No if change.kind == Kind::Integration.word() => Exit::Unknown,
                     exit => exit,
@@ -278,7 +285,8 @@ async fn execute(
     (statuses, failure)
 }
 
-/// Records the fingerprints of the objects that now match the directory, even if the run stopped partway.
+/// Records the fingerprints of the objects that now match the directory, even if the run stopped
+/// partway.
 async fn record(
     client: &Client,
     plan: &mut Plan,
@@ -303,7 +311,8 @@ async fn record(
 /// Sends one change, and returns its warnings.
 async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
     let client = match change.action {
-        // Deleting can be slow, because the server first searches for anything that still uses the object.
+        // Deleting can be slow, because the server first searches for anything that still uses the
+        // object.
         Some(Action::Delete) => client.with_deadline(DEADLINE_MAX),
         _ => client.clone(),
     };
@@ -316,7 +325,8 @@ async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
     }
 }
 
-/// The error after a change has failed. Only exit codes 3 and 130 leave the workspace partly changed.
+/// The error after a change has failed. Only exit codes 3 and 130 leave the workspace partly
+/// changed.
 fn stopped(exit: Exit, applied: usize, all: usize) -> CliError {
     let exit = match exit {
         Exit::Interrupted => exit,
@@ -330,8 +340,9 @@ fn stopped(exit: Exit, applied: usize, all: usize) -> CliError {
     CliError::new(exit, text)
 }
 
-/// Applies definitions that are embedded in a program, given as pairs of relative path and content. The program's own tests
-/// have checked them, so this saves time by skipping the server's dry run and the journey tests.
+/// Applies definitions that are embedded in a program, given as pairs of relative path and content.
+/// The program's own tests have checked them, so this saves time by skipping the server's dry run
+/// and the journey tests.
 ///
 /// # Errors
 /// A file has an error, or a request fails.

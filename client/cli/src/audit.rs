@@ -32,7 +32,8 @@ pub enum AuditCommand {
     },
     /// Print new rows as they are recorded
     ///
-    /// With `--since`, earlier rows are printed first. The command reconnects by itself, without skipping rows.
+    /// With `--since`, earlier rows are printed first. The command reconnects by itself, without
+    /// skipping rows.
     Watch {
         #[command(flatten)]
         filter: FilterArgs,
@@ -50,7 +51,8 @@ pub enum AuditCommand {
         /// File written by `audit export`
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// Also compare the file with the cluster's rows, which detects a forger who recomputed the hashes
+        /// Also compare the file with the cluster's rows, which detects a forger who recomputed the
+        /// hashes
         #[arg(long)]
         online: bool,
     },
@@ -62,7 +64,8 @@ pub struct FilterArgs {
     /// Include all workspaces, logins and cluster operations; needs a grant on `*`
     #[arg(long)]
     all: bool,
-    /// Only rows at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in UTC unless it has an offset
+    /// Only rows at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in UTC unless
+    /// it has an offset
     #[arg(long, value_name = "TIME")]
     since: Option<TimeArg>,
     /// Only rows before this time
@@ -203,7 +206,8 @@ async fn watch(client: &Client, filter: FilterArgs, output: &mut Output) -> Resu
     }
 }
 
-/// Prints audit rows until the stream ends. Stores the latest resume token in `request`, for reconnecting.
+/// Prints audit rows until the stream ends. Stores the latest resume token in `request`, for
+/// reconnecting.
 async fn follow(
     client: &Client,
     request: &mut v1::WatchAuditRequest,

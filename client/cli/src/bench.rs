@@ -1,5 +1,6 @@
-//! `bench`: measures a server's throughput and latency, alternating with a no-op echo server that receives the same
-//! messages. The ratio between the two is more informative than the absolute rate, which depends on the machine.
+//! `bench`: measures a server's throughput and latency, alternating with a no-op echo server that
+//! receives the same messages. The ratio between the two is more informative than the absolute
+//! rate, which depends on the machine.
 
 mod echo;
 mod executions;
@@ -48,7 +49,8 @@ pub struct SignalsArgs {
     /// Number of alternating echo and server runs; the median rate is reported
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = args::positive)]
     rounds: usize,
-    /// Send this many signals per second instead of using --in-flight; latency is measured from each scheduled start
+    /// Send this many signals per second instead of using --in-flight; latency is measured from
+    /// each scheduled start
     #[arg(long, value_name = "RATE", value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     open: Option<u64>,
     /// Process ID of a local server, to report its CPU time

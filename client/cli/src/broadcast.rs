@@ -43,7 +43,8 @@ pub struct SendArgs {
     /// Skip the members of this audience; can be repeated
     #[arg(long, value_name = "AUDIENCE")]
     exclude: Vec<String>,
-    /// Send only to those who did not open this broadcast, by default with its audiences, template and topic
+    /// Send only to those who did not open this broadcast, by default with its audiences, template
+    /// and topic
     #[arg(long, value_name = "BROADCAST", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     resend_of: Option<String>,
     /// Email template
@@ -67,7 +68,8 @@ pub struct SendArgs {
     /// Members to enter per second, for the whole cluster
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
-    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without failures
+    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without
+    /// failures
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -79,7 +81,8 @@ pub struct SendArgs {
 pub struct ShowArgs {
     /// Broadcast name
     name: String,
-    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without failures
+    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without
+    /// failures
     #[arg(long)]
     wait: bool,
 }

@@ -20,7 +20,8 @@ use sojourn_sdk::{Client, ClusterChange, Control};
 /// `sojourn cluster …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ClusterCommand {
-    /// Create a cluster from new nodes that were started with --join; exits with code 1 if one exists
+    /// Create a cluster from new nodes that were started with --join; exits with code 1 if one
+    /// exists
     Init {
         /// Require credentials from the start; see docs/admin/access.md
         #[arg(long)]
@@ -34,7 +35,8 @@ pub enum ClusterCommand {
     AcceptRestored(changed::AcceptArgs),
     /// Release the timers and messages that `begin-restored --hold` is holding
     Release(restored::ReleaseArgs),
-    /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is unhealthy
+    /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is
+    /// unhealthy
     #[command(visible_alias = "show")]
     Status,
     /// List the nodes
@@ -68,7 +70,8 @@ pub enum ClusterCommand {
     Verify(VerifyArgs),
     /// Check that a rolling upgrade is safe, or finish one
     Upgrade(upgrade::UpgradeArgs),
-    /// Bring shards that a wrong clock left in the future back to the present, and correct their timers
+    /// Bring shards that a wrong clock left in the future back to the present, and correct their
+    /// timers
     RepairTime(repair_time::RepairTimeArgs),
 }
 
@@ -291,7 +294,8 @@ pub(super) async fn run(
         ClusterCommand::Upgrade(args) => return upgrade::run(&client, &args, output).await,
         ClusterCommand::Watch => return follow::watch(&client, output).await,
         ClusterCommand::Transfer(args) => {
-            // Allow a long deadline, because the current owner first waits for its running delivery attempts.
+            // Allow a long deadline, because the current owner first waits for its running delivery
+            // attempts.
             let answer = client
                 .with_deadline(sojourn_sdk::DEADLINE_MAX)
                 .cluster_transfer(args.shard, args.to.id(&client).await?, args.by.name())

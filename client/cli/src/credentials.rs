@@ -6,10 +6,12 @@ use sojourn_proto::v1;
 /// `--credential` and `--credential-env`.
 #[derive(Debug, clap::Args)]
 pub struct CredentialArgs {
-    /// Stored secret or file on the server that holds a credential, such as `token=secret:crm`; repeat for each one
+    /// Stored secret or file on the server that holds a credential, such as `token=secret:crm`;
+    /// repeat for each one
     ///
-    /// `secret:NAME` names a secret from `sojourn secret set`. A relative path is resolved in the workspace's directory under
-    /// `secrets.dir`. Credentials that you leave out keep their current location.
+    /// `secret:NAME` names a secret from `sojourn secret set`. A relative path is resolved in the
+    /// workspace's directory under `secrets.dir`. Credentials that you leave out keep their current
+    /// location.
     #[arg(long, value_name = "NAME=PATH", value_parser = assignment)]
     credential: Vec<(String, String)>,
     /// Environment variable on the server that holds a credential, such as `token=CRM_TOKEN`

@@ -33,15 +33,15 @@ pub enum CustomerCommand {
     Set(set::SetArgs),
     /// Create or update customers from a contact list
     ///
-    /// Shows how the columns are read and how many customers are new, changed and rejected, then asks for confirmation. It
-    /// records the file's opt-outs, never lifts one, and starts no journey. It is safe to run again. Exits with code 1 if any
-    /// row was rejected.
+    /// Shows how the columns are read and how many customers are new, changed and rejected, then
+    /// asks for confirmation. It records the file's opt-outs, never lifts one, and starts no
+    /// journey. It is safe to run again. Exits with code 1 if any row was rejected.
     Import(Box<import::ImportArgs>),
     /// Enrol the people in a CSV file in a journey
     ///
-    /// Sends the journey's entry signal for each row, after showing how the columns are used and how many people will be
-    /// contacted. People who are or have been in the journey are skipped, so it is safe to run again. Exits with code 1 if
-    /// any row was rejected.
+    /// Sends the journey's entry signal for each row, after showing how the columns are used and
+    /// how many people will be contacted. People who are or have been in the journey are skipped,
+    /// so it is safe to run again. Exits with code 1 if any row was rejected.
     Enrol(Box<enrol::EnrolArgs>),
     /// Record a customer's opt-out, and suppress their email addresses
     Unsubscribe(ConsentArgs),
@@ -55,20 +55,21 @@ pub enum CustomerCommand {
     Link(linking::LinkArgs),
     /// Merge two customers, even if their identifiers conflict
     ///
-    /// Attributes and executions cannot be separated again, so check the result with --dry-run first.
+    /// Attributes and executions cannot be separated again, so check the result with --dry-run
+    /// first.
     Merge(linking::MergeArgs),
     /// Make a linked identifier a separate customer again
     ///
-    /// The identifier keeps its earlier history, the identifiers that were linked through it and a copy of any opt-out.
-    /// Executions and attributes stay behind.
+    /// The identifier keeps its earlier history, the identifiers that were linked through it and a
+    /// copy of any opt-out. Executions and attributes stay behind.
     Unlink(linking::UnlinkArgs),
     /// Write everything stored about a customer to stdout, as JSON Lines
     Export(privacy::ExportArgs),
     /// Erase a customer and all of their linked identifiers, and print the receipt
     ///
-    /// This cannot be undone. The customer is gone at once, and each node purges its files within a day. A suppressed
-    /// address stays suppressed, as a hash. With --file, it prints a result for each row, and exits with code 1 if any
-    /// row needs attention.
+    /// This cannot be undone. The customer is gone at once, and each node purges its files within a
+    /// day. A suppressed address stays suppressed, as a hash. With --file, it prints a result for
+    /// each row, and exits with code 1 if any row needs attention.
     Erase(privacy::EraseArgs),
     /// Show the receipt of an erasure
     Erasure(privacy::ErasureArgs),

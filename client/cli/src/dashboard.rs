@@ -58,7 +58,8 @@ pub struct PeriodArgs {
     /// Time zone in which days start [default: the dashboard's]
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// Value for one of the dashboard's filters, such as Country=NL; repeat the flag for more values or filters
+    /// Value for one of the dashboard's filters, such as Country=NL; repeat the flag for more
+    /// values or filters
     #[arg(long, value_name = "TITLE=VALUE", value_parser = selection)]
     filter: Vec<DashboardSelection>,
 }

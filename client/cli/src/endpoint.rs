@@ -1,4 +1,5 @@
-//! `endpoint`: manages webhook destinations. Commands refer to secrets by location and never carry their values.
+//! `endpoint`: manages webhook destinations. Commands refer to secrets by location and never carry
+//! their values.
 
 mod limits;
 mod trial;
@@ -19,7 +20,8 @@ use std::time::Duration;
 pub enum EndpointCommand {
     /// Create or update an endpoint
     ///
-    /// Limits that you leave out return to their defaults, unless the endpoint belongs to an integration.
+    /// Limits that you leave out return to their defaults, unless the endpoint belongs to an
+    /// integration.
     Put(PutArgs),
     /// List endpoints and their delivery status
     List,
@@ -27,8 +29,8 @@ pub enum EndpointCommand {
     Show(ShowArgs),
     /// Call an endpoint once, and show the request and the response without their secrets
     ///
-    /// The request is real unless you add --dry-run or the workspace is a sandbox. Exits with code 1 if the call fails, or 3 if
-    /// its outcome is unknown.
+    /// The request is real unless you add --dry-run or the workspace is a sandbox. Exits with code
+    /// 1 if the call fails, or 3 if its outcome is unknown.
     #[command(visible_alias = "test")]
     Try(trial::TryArgs),
     /// Delete an endpoint
@@ -43,12 +45,14 @@ pub struct PutArgs {
     /// URL to send webhooks to, or the base URL of the operations (http or https)
     #[arg(long)]
     url: String,
-    /// Definition in YAML or JSON, with authentication and operations [default: keep the current one]
+    /// Definition in YAML or JSON, with authentication and operations [default: keep the current
+    /// one]
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     #[command(flatten)]
     credentials: CredentialArgs,
-    /// Environment variable on the server that holds one or more signing secrets (`whsec_` followed by base64)
+    /// Environment variable on the server that holds one or more signing secrets (`whsec_` followed
+    /// by base64)
     #[arg(long, value_name = "NAME", conflicts_with = "secret_file")]
     secret_env: Option<String>,
     /// File on the server that holds the signing secret, or `secret:NAME` for a stored secret
@@ -57,7 +61,8 @@ pub struct PutArgs {
     /// How long to wait for a response [default: 15s]
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     timeout: Option<Duration>,
-    /// Maximum attempts per webhook, not counting 429 and 503 responses [default: as many as fit in 3 days]
+    /// Maximum attempts per webhook, not counting 429 and 503 responses [default: as many as fit in
+    /// 3 days]
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
     /// Delay before the first retry [default: 1s]
@@ -346,7 +351,8 @@ pub(super) async fn waited_for(
 }
 
 /// `closed`, or why nothing is sent, since when, and when the next attempt comes or what to do:
-/// `open until 2026-11-22T01:00:00.000Z, failing since 2026-11-22T00:10:00.000Z (10 failures: 503 …)`.
+/// `open until 2026-11-22T01:00:00.000Z, failing since 2026-11-22T00:10:00.000Z (10 failures: 503
+/// …)`.
 fn breaker(state: &v1::EndpointState) -> String {
     let since = show::time(state.failing_since);
     if state.disabled {

@@ -139,7 +139,8 @@ pub struct CountArgs {
     by_stage: bool,
 }
 
-/// The time to sort by: when an execution started, entered its stage, ended, or reaches its next deadline.
+/// The time to sort by: when an execution started, entered its stage, ended, or reaches its next
+/// deadline.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum OrderArg {
     Started,
@@ -165,7 +166,8 @@ pub struct ByArgs {
     /// Reason to record in the timeline
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Fail unless the execution is still in this visit (stay in a stage), as numbered by `execution show`
+    /// Fail unless the execution is still in this visit (stay in a stage), as numbered by
+    /// `execution show`
     #[arg(long, value_name = "N")]
     expected_visit: Option<u32>,
     /// Idempotency key; repeating a command with the same ID has no effect [default: a new ID]
@@ -410,7 +412,8 @@ async fn list(
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
     let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_of);
-    // Use the top-level fields rather than `filter` where possible, because older servers understand them too.
+    // Use the top-level fields rather than `filter` where possible, because older servers
+    // understand them too.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
         journey: f.journey.clone().unwrap_or_default(),
         stage: f.stage.unwrap_or_default(),
@@ -461,7 +464,8 @@ async fn list(
         ]);
     }
     if let Some(journey) = f.journey.filter(|_| shown == 0) {
-        // The server may have a warning that explains the empty result. `list_by` drops warnings, so get them from a count.
+        // The server may have a warning that explains the empty result. `list_by` drops warnings,
+        // so get them from a count.
         let filter = v1::ExecutionFilter { journeys: vec![journey], ..Default::default() };
         let counted = client.count(filter, false).await.unwrap_or_default();
         for warning in counted.warnings {
@@ -556,7 +560,8 @@ async fn watch(
     Err(CliError::new(Exit::Unreachable, "the server ended the watch; start it again"))
 }
 
-/// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several executions.
+/// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several
+/// executions.
 fn entry_out(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
     if output.json() {
         output.line(&json::timeline_entry(entry));

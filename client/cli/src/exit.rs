@@ -62,7 +62,8 @@ impl CliError {
         CliError::new(Exit::Usage, text)
     }
 
-    /// Converts a failed command. If its outcome is unknown, the message says how to retry it with the same ID.
+    /// Converts a failed command. If its outcome is unknown, the message says how to retry it with
+    /// the same ID.
     pub fn of_command(error: Error, id: &str) -> CliError {
         let mut failed = CliError::from(error);
         if failed.exit == Exit::Unknown {

@@ -36,10 +36,12 @@ enum Table {
 pub struct ExportArgs {
     /// Table to export
     table: Table,
-    /// Write to this file instead of standard output; repeat the command to resume after an interruption
+    /// Write to this file instead of standard output; repeat the command to resume after an
+    /// interruption
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// File format; defaults to the one that the file's extension names, or to csv (jsonl with --json)
+    /// File format; defaults to the one that the file's extension names, or to csv (jsonl with
+    /// --json)
     #[arg(long)]
     format: Option<TableFormat>,
     /// Only rows of these journeys
@@ -48,19 +50,23 @@ pub struct ExportArgs {
     /// Only signals or message events of these types; a trailing * matches any ending
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',')]
     types: Vec<String>,
-    /// Only rows that occurred or started at or after this time, such as 2026-11-01, 2026-11-01T10:00:00Z or 30d
+    /// Only rows that occurred or started at or after this time, such as 2026-11-01,
+    /// 2026-11-01T10:00:00Z or 30d
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
     /// Only rows that occurred or started before this time
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
-    /// Time zone of --since and --until, unless they have an offset; exported times are always in UTC
+    /// Time zone of --since and --until, unless they have an offset; exported times are always in
+    /// UTC
     #[arg(long, value_name = "ZONE", default_value = "UTC")]
     time_zone: String,
-    /// Export only what is new or has changed since the position saved in this file, and then save the new position
+    /// Export only what is new or has changed since the position saved in this file, and then save
+    /// the new position
     #[arg(long, value_name = "FILE", conflicts_with = "after")]
     state: Option<PathBuf>,
-    /// Export only what is new or has changed since this position, which an earlier export with --json printed
+    /// Export only what is new or has changed since this position, which an earlier export with
+    /// --json printed
     #[arg(long, value_name = "POSITION")]
     after: Option<String>,
     /// Keep every CSV value unchanged, even if a spreadsheet would run it as a formula

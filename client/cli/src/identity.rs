@@ -13,8 +13,8 @@ use sojourn_sdk::{Client, DEADLINE_MAX, Identifier};
 pub enum IdentityCommand {
     /// Declare which identifiers belong to one person, and start linking them
     ///
-    /// From then on, a signal that carries several of them merges their customers. A later `put` replaces the flags and
-    /// may append names, but it cannot remove or reorder names.
+    /// From then on, a signal that carries several of them merges their customers. A later `put`
+    /// replaces the flags and may append names, but it cannot remove or reorder names.
     Put(PutArgs),
     /// Show the identity settings
     Show,

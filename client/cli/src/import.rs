@@ -1,7 +1,9 @@
-//! `signal import`: sends files of signals to a server concurrently, preserving each customer's order.
+//! `signal import`: sends files of signals to a server concurrently, preserving each customer's
+//! order.
 //!
-//! Rows are passed to the SDK in order and their results are collected in the same order, so progress is a single row
-//! number. The SDK preserves each customer's order and resends signals after a broken connection.
+//! Rows are passed to the SDK in order and their results are collected in the same order, so
+//! progress is a single row number. The SDK preserves each customer's order and resends signals
+//! after a broken connection.
 
 mod consent;
 mod linked;
@@ -40,27 +42,31 @@ use wake::Unwoken;
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
 pub struct ImportArgs {
-    /// Files to import (CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed); - reads stdin
+    /// Files to import (CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed); - reads
+    /// stdin
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     #[command(flatten)]
     mapping: MappingArgs,
     #[command(flatten)]
     consent: ConsentArgs,
-    /// Import past events: rebuild state and paths as of each row's time, without sending email or running other actions
+    /// Import past events: rebuild state and paths as of each row's time, without sending email or
+    /// running other actions
     #[arg(long)]
     history: bool,
-    /// After importing history, let the live executions whose customers it changed react, with actions, unless there are
-    /// more than N
+    /// After importing history, let the live executions whose customers it changed react, with
+    /// actions, unless there are more than N
     #[arg(long, value_name = "N", requires = "history", conflicts_with = "resume")]
     wake_at_most: Option<usize>,
     /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
     yes: bool,
-    /// Order in which to send rows [default: file order, or time order if a customer's rows go backwards in time]
+    /// Order in which to send rows [default: file order, or time order if a customer's rows go
+    /// backwards in time]
     #[arg(long)]
     order: Option<Order>,
-    /// Publish a path definition with this name, so that Path Finder keeps the signals even if no journey uses them
+    /// Publish a path definition with this name, so that Path Finder keeps the signals even if no
+    /// journey uses them
     #[arg(long, value_name = "NAME")]
     paths: Option<String>,
     /// Stop at the first row that fails
@@ -200,7 +206,8 @@ async fn import_files(
             break;
         }
     }
-    // Streamed input could not be scanned in advance, so print the consent notes that were found while sending it.
+    // Streamed input could not be scanned in advance, so print the consent notes that were found
+    // while sending it.
     for note in consent.notes().iter().filter(|note| !consent_notes.contains(note)) {
         output.talk(format_args!("note: {note}"));
     }
@@ -256,8 +263,9 @@ async fn import_files(
     Ok(exit)
 }
 
-/// Guesses whether the file is a contact list rather than an event log. All rows must have the same type, and at least two
-/// other hints must apply, such as a type like `contact` or the lack of a time column.
+/// Guesses whether the file is a contact list rather than an event log. All rows must have the same
+/// type, and at least two other hints must apply, such as a type like `contact` or the lack of a
+/// time column.
 fn is_contact_list(mapping: &sojourn_formats::Mapping) -> bool {
     const PEOPLE: [&str; 7] =
         ["contact", "customer", "user", "profile", "member", "subscriber", "list"];
@@ -290,11 +298,12 @@ async fn send(
     let mut summaries = vec![Summary::default(); batch.files.len()];
     let mut fingerprint = mapping.fingerprint();
     if let Some(linked) = seen.linked.as_ref().filter(|_| batch.history) {
-        // History is sent one person at a time, so the saved row count is valid only if identifiers are still linked in the
-        // same way.
+        // History is sent one person at a time, so the saved row count is valid only if identifiers
+        // are still linked in the same way.
         fingerprint.push_str(&format!("-{:x}", linked.people.fingerprint()));
     }
-    // `--wake-at-most` needs every row's receipt to count the executions to wake, so it cannot resume partway.
+    // `--wake-at-most` needs every row's receipt to count the executions to wake, so it cannot
+    // resume partway.
     let can_resume = !args.no_resume && args.wake_at_most.is_none();
     let mut resume = match &batch.files[..] {
         [path] if can_resume && path.as_os_str() != "-" => Some(Resume::open(
@@ -302,7 +311,8 @@ async fn send(
             args.resume.as_deref(),
             &fingerprint,
             client.workspace(),
-            // If the cluster's ID is unavailable, assume that the state file belongs to this cluster.
+            // If the cluster's ID is unavailable, assume that the state file belongs to this
+            // cluster.
             &client.cluster_id().await.unwrap_or_default(),
             batch,
         )?),

@@ -1,4 +1,5 @@
-//! `inbox`: the actions that a sandbox captures, and the mail that `dev` and `demo` collect when there is no relay.
+//! `inbox`: the actions that a sandbox captures, and the mail that `dev` and `demo` collect when
+//! there is no relay.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};

@@ -20,9 +20,9 @@ pub enum IntegrationCommand {
     Show(ShowArgs),
     /// Connect an application, or update an integration
     ///
-    /// Creates a hook for the application's webhooks and an endpoint for its API, both named NAME. An update keeps whatever
-    /// you leave out, including changes made with `hook put` and `endpoint put`, and applies the current version of a built-in
-    /// preset to the rest.
+    /// Creates a hook for the application's webhooks and an endpoint for its API, both named NAME.
+    /// An update keeps whatever you leave out, including changes made with `hook put` and
+    /// `endpoint put`, and applies the current version of a built-in preset to the rest.
     #[command(name = "put", visible_alias = "add")]
     Add(AddArgs),
     /// Remove an integration, with its hook and endpoint
@@ -69,7 +69,8 @@ pub struct AddArgs {
     /// Direction to set up [default: both]
     #[arg(long, value_enum, value_name = "DIRECTION")]
     only: Option<Only>,
-    /// Signals per second that the hook accepts on each node, not counting opt-outs; 0 restores the default
+    /// Signals per second that the hook accepts on each node, not counting opt-outs; 0 restores the
+    /// default
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
     /// Discard the changes that were made with `hook put` and `endpoint put`

@@ -40,7 +40,8 @@ pub enum JourneyCommand {
     Replay(replay::ReplayArgs),
     /// Plan a migration of running executions to another version and, with --yes, start it
     ///
-    /// Exits with code 1, without changing anything, if an occupied stage has no counterpart or maps to an end or a split.
+    /// Exits with code 1, without changing anything, if an occupied stage has no counterpart or
+    /// maps to an end or a split.
     Migrate(Box<migrate::MigrateArgs>),
     /// Make an earlier version live again, and migrate the live version's executions to it
     ///
@@ -129,7 +130,8 @@ pub struct ReportArgs {
 pub struct ActivateArgs {
     /// Journey name
     name: String,
-    /// Discard the entries that waited while the journey was paused, and cancel its waiting enrolments
+    /// Discard the entries that waited while the journey was paused, and cancel its waiting
+    /// enrolments
     #[arg(long)]
     discard_entries: bool,
     #[command(flatten)]

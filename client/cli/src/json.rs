@@ -1,5 +1,6 @@
-//! JSON output for protobuf messages. Fields keep their protobuf names, times are RFC 3339, enums are strings and
-//! absent fields are omitted. Scripts depend on it, so add fields but never change them.
+//! JSON output for protobuf messages. Fields keep their protobuf names, times are RFC 3339, enums
+//! are strings and absent fields are omitted. Scripts depend on it, so add fields but never change
+//! them.
 
 #[cfg(test)]
 pub(crate) mod completeness;

@@ -1,4 +1,5 @@
-//! The `sojourn` commands that call a server or work offline. The binary combines them with its own:
+//! The `sojourn` commands that call a server or work offline. The binary combines them with its
+//! own:
 //!
 //! ```
 //! use clap::Parser as _;
@@ -116,8 +117,8 @@ pub enum Command {
     Journey(journey::JourneyCommand),
     /// Bring the workspace to the state in a directory
     ///
-    /// Checks every file and runs the journey tests before it changes anything. Exits with code 1 if there is an error, and
-    /// with code 3 if it stops partway. See docs/journeys/apply.md.
+    /// Checks every file and runs the journey tests before it changes anything. Exits with code 1
+    /// if there is an error, and with code 3 if it stops partway. See docs/journeys/apply.md.
     Apply(apply::ApplyArgs),
     /// Write the workspace's definitions to a directory that `apply` can read
     ///
@@ -130,7 +131,8 @@ pub enum Command {
     Integration(integration::IntegrationCommand),
     /// Manage destinations for outgoing webhooks
     ///
-    /// See docs/connect/endpoints.md for operations, authentication, retries, rate limits and signing.
+    /// See docs/connect/endpoints.md for operations, authentication, retries, rate limits and
+    /// signing.
     #[command(subcommand)]
     Endpoint(endpoint::EndpointCommand),
     /// Send, import and inspect signals
@@ -140,13 +142,15 @@ pub enum Command {
     Signal(signal::SignalCommand),
     /// Inspect and manage executions (customers' runs of a journey)
     ///
-    /// Select an execution by its ID, or select a customer's latest run with `--customer NAME=VALUE --journey NAME`. Add
-    /// `--instance KEY` if the journey has an instance key.
+    /// Select an execution by its ID, or select a customer's latest run with
+    /// `--customer NAME=VALUE --journey NAME`. Add `--instance KEY` if the journey has an instance
+    /// key.
     #[command(subcommand)]
     Execution(execution::ExecutionCommand),
     /// Hold, resume, stop, move or signal all executions that match a filter
     ///
-    /// A batch runs on the server and changes each execution at most once. See docs/customers/batches.md.
+    /// A batch runs on the server and changes each execution at most once. See
+    /// docs/customers/batches.md.
     #[command(subcommand)]
     Batch(batch::BatchCommand),
     /// Find and inspect customers
@@ -167,22 +171,24 @@ pub enum Command {
     Identity(identity::IdentityCommand),
     /// Inspect the cluster, move shards and remove nodes
     ///
-    /// Any node can answer these commands, and the output says whose view it shows. Refer to nodes by the ID that `nodes`
-    /// prints. An impossible request, such as one that would remove a last replica or a majority, fails with an explanation
-    /// and exit code 1. If no node can confirm whether a change started, the command exits with code 3, and you should
-    /// check `status`. See docs/production/operate.md.
+    /// Any node can answer these commands, and the output says whose view it shows. Refer to nodes
+    /// by the ID that `nodes` prints. An impossible request, such as one that would remove a last
+    /// replica or a majority, fails with an explanation and exit code 1. If no node can confirm
+    /// whether a change started, the command exits with code 3, and you should check `status`. See
+    /// docs/production/operate.md.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
     /// Analyse the paths that customers take
     ///
-    /// These commands analyse the signals recorded on a server, or an event log offline. See docs/reference/path-reports.md for the reports,
-    /// their configuration and filters.
+    /// These commands analyse the signals recorded on a server, or an event log offline. See
+    /// docs/reference/path-reports.md for the reports, their configuration and filters.
     #[command(subcommand)]
     Path(path::PathCommand),
     /// Export signals, stage visits, executions or merges for a data warehouse or BI tool
     ///
-    /// The rows describe the moment at which the export started, however long it takes. An interrupted export to a file
-    /// resumes when you repeat the command. For nightly loads, add `--state FILE`. See docs/measure/export.md.
+    /// The rows describe the moment at which the export started, however long it takes. An
+    /// interrupted export to a file resumes when you repeat the command. For nightly loads, add
+    /// `--state FILE`. See docs/measure/export.md.
     Export(export::ExportArgs),
     /// Manage incoming webhooks and Segment write keys
     ///
@@ -191,13 +197,14 @@ pub enum Command {
     Hook(hook::HookCommand),
     /// Store the secrets of endpoints, hooks, integrations and login providers
     ///
-    /// Values are encrypted and cannot be read back. Name a stored secret as `secret:NAME` wherever a command takes the
-    /// file of a secret. See docs/admin/secrets.md.
+    /// Values are encrypted and cannot be read back. Name a stored secret as `secret:NAME` wherever
+    /// a command takes the file of a secret. See docs/admin/secrets.md.
     #[command(subcommand)]
     Secret(secret::SecretCommand),
     /// Set up the cluster's email relay, sender, public URL and tracking
     ///
-    /// Changes need no restart. A relay in the configuration takes precedence. See docs/messages/email.md.
+    /// Changes need no restart. A relay in the configuration takes precedence. See
+    /// docs/messages/email.md.
     #[command(subcommand)]
     Relay(relay::RelayCommand),
     /// Upload and manage pictures for emails
@@ -249,8 +256,8 @@ pub enum Command {
     Workspace(workspace::WorkspaceCommand),
     /// Log in as a person
     ///
-    /// Asks for your password, or reads it from standard input, and saves a token for this server in
-    /// ~/.config/sojourn/credentials.toml. See docs/admin/login.md.
+    /// Asks for your password, or reads it from standard input, and saves a token for this server
+    /// in ~/.config/sojourn/credentials.toml. See docs/admin/login.md.
     Login(user::login::LoginArgs),
     /// End your session and delete its saved token
     Logout,
@@ -292,7 +299,8 @@ pub enum Command {
     Completions(completions::CompletionsArgs),
 }
 
-/// Runs a command. `root` is the whole command line, for the completions. Ctrl-C ends it with [`Exit::Interrupted`].
+/// Runs a command. `root` is the whole command line, for the completions. Ctrl-C ends it with
+/// [`Exit::Interrupted`].
 pub async fn run(
     command: Command,
     global: &GlobalOpts,
@@ -321,7 +329,8 @@ pub async fn run(
     }
 }
 
-/// Boxes the future so that the commands are compiled once, here, instead of in every crate that awaits them.
+/// Boxes the future so that the commands are compiled once, here, instead of in every crate that
+/// awaits them.
 fn boxed<'a>(
     command: Command,
     global: &'a GlobalOpts,
@@ -385,7 +394,8 @@ async fn dispatch(
     }
 }
 
-/// The client commands as a standalone program, without the server commands, for tests and embedding.
+/// The client commands as a standalone program, without the server commands, for tests and
+/// embedding.
 #[derive(Debug, clap::Parser)]
 #[command(
     name = "sojourn",

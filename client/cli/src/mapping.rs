@@ -11,9 +11,9 @@ const HEADING: &str = "Mapping options";
 pub struct ConsentArgs {
     /// How to read a consent column, as COLUMN=MEANING or COLUMN:VALUE=MEANING [default: detected]
     ///
-    /// A column is opt-in (yes or a date means subscribed), opt-out (yes or a date means unsubscribed), sms-opt-in, sms-opt-out,
-    /// labels (only values such as "unsubscribed" count) or ignore. A value is subscribed, unsubscribed, bounced or
-    /// complained.
+    /// A column is opt-in (yes or a date means subscribed), opt-out (yes or a date means
+    /// unsubscribed), sms-opt-in, sms-opt-out, labels (only values such as "unsubscribed" count) or
+    /// ignore. A value is subscribed, unsubscribed, bounced or complained.
     #[arg(long, value_name = "ANSWER")]
     pub(crate) consent: Vec<String>,
 }
@@ -23,7 +23,8 @@ impl ConsentArgs {
         ConsentAnswers::parse(&self.consent).map_err(CliError::usage)
     }
 
-    /// Checks the consent columns of signal files, with these answers added to those of the mapping file.
+    /// Checks the consent columns of signal files, with these answers added to those of the mapping
+    /// file.
     pub(crate) fn read(
         &self,
         settings: &mut ReadSettings,
@@ -43,7 +44,8 @@ pub struct MappingArgs {
     /// File format [default: detected from the name and content]
     #[arg(long, help_heading = HEADING)]
     format: Option<Format>,
-    /// Sheet of a workbook, or file in a ZIP archive [default: the first sheet with the mapped columns]
+    /// Sheet of a workbook, or file in a ZIP archive [default: the first sheet with the mapped
+    /// columns]
     #[arg(long, visible_alias = "entry", value_name = "NAME", help_heading = HEADING)]
     sheet: Option<String>,
     /// Column with the signal ID [default: an ID derived from the row's content]
@@ -58,9 +60,8 @@ pub struct MappingArgs {
     /// Time zone for times without an offset, such as Europe/Amsterdam
     #[arg(long, value_name = "ZONE", help_heading = HEADING)]
     time_zone: Option<String>,
-    /// Customer identifier and its column or JSON path; the first is the customer key; in a table, COLUMN:number reads
-    /// 1001.0 as 1001
-    /// [default for event logs: case=case:concept:name]
+    /// Customer identifier and its column or JSON path; the first is the customer key; in a table,
+    /// COLUMN:number reads 1001.0 as 1001 [default for event logs: case=case:concept:name]
     #[arg(long, value_name = "NAME=COLUMN", help_heading = HEADING)]
     customer: Vec<String>,
     /// OCEL object type that represents customers [default: the only type]
@@ -78,15 +79,15 @@ pub struct MappingArgs {
     /// Type to set on all signals, instead of reading a column
     #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "type_prefix"], help_heading = HEADING)]
     type_const: Option<String>,
-    /// Column with the date on which a stage was reached, instead of --type and --time; repeat it for each stage, or use a
-    /// pattern such as 'Date entered *'
+    /// Column with the date on which a stage was reached, instead of --type and --time; repeat it
+    /// for each stage, or use a pattern such as 'Date entered *'
     #[arg(long, value_name = "[ACTIVITY=]COLUMN", conflicts_with_all = ["kind", "type_const", "time"], help_heading = HEADING)]
     stage_column: Vec<String>,
     /// Values that count as empty, such as 'NULL,(not set)'
     #[arg(long, value_name = "VALUE,…", value_delimiter = ',', help_heading = HEADING)]
     missing: Vec<String>,
-    /// Columns to use as signal data; they are strings unless typed, as in amount:number,due:time,birthday:date
-    /// [default: all unmapped columns]
+    /// Columns to use as signal data; they are strings unless typed, as in
+    /// amount:number,due:time,birthday:date [default: all unmapped columns]
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HEADING)]
     data: Option<Vec<String>>,
     /// Columns of JSON to use as signal data

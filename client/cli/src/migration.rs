@@ -31,7 +31,8 @@ pub(crate) struct MappingArgs {
 enum Timers {
     /// Pending timers keep their due times, and new ones count from the migration
     Keep,
-    /// All timers count from their usual start with the new durations, and overdue ones fire at once
+    /// All timers count from their usual start with the new durations, and overdue ones fire at
+    /// once
     Recompute,
 }
 

@@ -87,7 +87,8 @@ impl Output {
         self.terminal && !self.json && std::io::stdin().is_terminal()
     }
 
-    /// Asks a yes-or-no question, which defaults to no. Returns `None` without a terminal, or with `--json`.
+    /// Asks a yes-or-no question, which defaults to no. Returns `None` without a terminal, or with
+    /// `--json`.
     pub(super) fn confirm(&mut self, question: &str) -> Option<bool> {
         if !self.is_interactive() {
             return None;

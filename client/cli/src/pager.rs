@@ -53,7 +53,8 @@ impl Pager {
         Pager { to_error: CliError::from, ..Pager::reading() }
     }
 
-    /// Calls `fetch` with the next page's token. Returns `None` after the last page; an empty page may not be the last.
+    /// Calls `fetch` with the next page's token. Returns `None` after the last page; an empty page
+    /// may not be the last.
     pub async fn next<P: Page, F: Future<Output = Result<P, Error>>>(
         &mut self,
         fetch: impl FnOnce(String) -> F,

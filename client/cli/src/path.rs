@@ -45,7 +45,8 @@ pub enum PathCommand {
     Draft(draft::DraftArgs),
     /// Convert an event log to another format
     Export(export::ExportArgs),
-    /// Attribute conversions to channels, from a table of paths; for events, use `report --report attribution`
+    /// Attribute conversions to channels, from a table of paths; for events, use
+    /// `report --report attribution`
     Attribution(attribution::AttributionArgs),
     /// Save the draft of a path definition, which does not have to be valid
     Put(put::PutArgs),
@@ -103,7 +104,8 @@ pub struct GraphArgs {
 pub struct ReportArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// Comma-separated report names (see docs/reference/path-reports.md), or `all` for every report that the configuration supports
+    /// Comma-separated report names (see docs/reference/path-reports.md), or `all` for every report
+    /// that the configuration supports
     #[arg(long, default_value = "all", value_name = "NAME", value_parser = report_name)]
     report: String,
 }

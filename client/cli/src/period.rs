@@ -6,7 +6,8 @@ use jiff::tz::TimeZone;
 use sojourn_proto::v1::TimeRange;
 use std::str::FromStr;
 
-/// The value of a flag such as `--since`. Each command supplies the time zone for values without an offset.
+/// The value of a flag such as `--since`. Each command supplies the time zone for values without an
+/// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimeArg {
     /// `now`, or an age such as `7d`, counted from when it was parsed.
@@ -100,8 +101,8 @@ pub(crate) fn coming(text: &str) -> Result<TimeRange, String> {
     Ok(TimeRange { from: None, to })
 }
 
-/// Parses `FROM..TO` or a single day. Values without an offset are in UTC. `TO` is inclusive if it is a date, and exclusive if
-/// it is a time.
+/// Parses `FROM..TO` or a single day. Values without an offset are in UTC. `TO` is inclusive if it
+/// is a date, and exclusive if it is a time.
 fn range(text: &str) -> Result<TimeRange, String> {
     let is_day = matches!(text.parse(), Ok(TimeArg::Day(_)));
     let (from, to) = text.split_once("..").or(is_day.then_some((text, text))).ok_or_else(|| {

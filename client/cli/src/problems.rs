@@ -1,4 +1,5 @@
-//! Prints errors and warnings with their positions, and summarises warnings that differ only in a name or position.
+//! Prints errors and warnings with their positions, and summarises warnings that differ only in a
+//! name or position.
 
 use crate::Output;
 use sojourn_journey::problem::{Problem, Severity};
@@ -76,7 +77,8 @@ fn difference(first: &Located, (file, p): &Located) -> String {
     words.join(" ")
 }
 
-/// Formats a problem, as in `loan.yaml:12:5: error: stages[2].to: no such stage`, with any help on the next line.
+/// Formats a problem, as in `loan.yaml:12:5: error: stages[2].to: no such stage`, with any help on
+/// the next line.
 pub(crate) fn line(path: &Path, problem: &Problem) -> String {
     in_full(&locate(path, problem))
 }

@@ -3,7 +3,8 @@
 use super::exit::{CliError, Exit};
 use std::io::{IsTerminal as _, Read as _, Write as _};
 
-/// Runs a blocking prompt on its own thread. With `spawn_blocking`, the runtime would wait for it after Ctrl-C.
+/// Runs a blocking prompt on its own thread. With `spawn_blocking`, the runtime would wait for it
+/// after Ctrl-C.
 async fn read(
     ask: impl FnOnce() -> std::io::Result<String> + Send + 'static,
 ) -> Result<String, CliError> {
@@ -43,8 +44,8 @@ pub(super) async fn secret(label: &'static str) -> Result<String, CliError> {
     read(move || rpassword::prompt_password(format!("{label}: "))).await
 }
 
-/// Reads a secret from a terminal without showing it, or else up to `limit` bytes of standard input, which may have
-/// several lines. A final line break is dropped.
+/// Reads a secret from a terminal without showing it, or else up to `limit` bytes of standard
+/// input, which may have several lines. A final line break is dropped.
 pub(super) async fn secret_text(label: &'static str, limit: u64) -> Result<String, CliError> {
     if std::io::stdin().is_terminal() {
         let line = secret(label).await?;

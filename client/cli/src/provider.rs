@@ -20,8 +20,8 @@ pub enum ProviderCommand {
         /// Provider name
         name: String,
     },
-    /// Try a login and show the claims and matching rules, without creating a session or an account; exits with code 1 if
-    /// the login would fail
+    /// Try a login and show the claims and matching rules, without creating a session or an
+    /// account; exits with code 1 if the login would fail
     Test {
         /// Provider name
         name: String,
@@ -47,7 +47,8 @@ pub struct PutArgs {
     /// Environment variable that holds the client secret on every node
     #[arg(long, value_name = "VARIABLE", conflicts_with = "secret_file")]
     secret_env: Option<String>,
-    /// File that holds the client secret on every node, or `secret:NAME` for one from `sojourn secret set --cluster`
+    /// File that holds the client secret on every node, or `secret:NAME` for one from
+    /// `sojourn secret set --cluster`
     #[arg(long, value_name = "FILE")]
     secret_file: Option<String>,
     /// Title of its button on the login page
@@ -56,13 +57,15 @@ pub struct PutArgs {
     /// Scope to request besides openid, email and profile; repeatable
     #[arg(long = "scope", value_name = "SCOPE")]
     scopes: Vec<String>,
-    /// Give a profile to people whose claim has a value, such as groups=marketing:default:standard; repeatable
+    /// Give a profile to people whose claim has a value, such as groups=marketing:default:standard;
+    /// repeatable
     #[arg(long = "rule", value_name = "CLAIM=VALUE:WORKSPACE:PROFILE", value_parser = rule)]
     rules: Vec<LoginRule>,
     /// Redirect URL; by default the console's URL followed by /login/callback/NAME
     #[arg(long, value_name = "URL")]
     redirect_url: Option<String>,
-    /// Audience that ID tokens may name besides the client ID, such as a Zitadel project ID; repeatable
+    /// Audience that ID tokens may name besides the client ID, such as a Zitadel project ID;
+    /// repeatable
     #[arg(long = "trusted-audience", value_name = "AUDIENCE")]
     trusted_audiences: Vec<String>,
     /// Claim that holds the email address, such as preferred_username or upn; by default email
@@ -70,7 +73,8 @@ pub struct PutArgs {
     email_claim: Option<String>,
 }
 
-/// Parses `CLAIM=VALUE:WORKSPACE:PROFILE`. The claim may contain colons, and the value both colons and equals signs.
+/// Parses `CLAIM=VALUE:WORKSPACE:PROFILE`. The claim may contain colons, and the value both colons
+/// and equals signs.
 fn rule(text: &str) -> Result<LoginRule, String> {
     let parse = || {
         let (rest, profile) = text.rsplit_once(':')?;

@@ -23,7 +23,8 @@ pub(super) struct Report {
     pub overrides: u64,
     pub migrated_in: u64,
     pub migrated_out: u64,
-    /// For a server, the executions with an open incident. For a simulation, the total number of incidents.
+    /// For a server, the executions with an open incident. For a simulation, the total number of
+    /// incidents.
     pub incidents: u64,
     pub of_server: bool,
     pub messages: Vec<v1::MessageCounts>,
@@ -64,7 +65,8 @@ pub(super) struct Flow {
 }
 
 impl Flow {
-    /// The number of moves that are not attributed to a transition, because an older release recorded them.
+    /// The number of moves that are not attributed to a transition, because an older release
+    /// recorded them.
     fn uncounted(&self) -> u64 {
         let counted: u64 = self.ways.iter().map(|way| way.count).sum();
         self.count.saturating_sub(counted)
@@ -74,14 +76,16 @@ impl Flow {
 /// The number of moves through one transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Way {
-    /// Identifies the transition or deadline. Empty for a manual move, or if the journey no longer has it.
+    /// Identifies the transition or deadline. Empty for a manual move, or if the journey no longer
+    /// has it.
     pub place: String,
     pub by_hand: bool,
     pub count: u64,
 }
 
 impl Report {
-    /// Builds a simulation's report. `stages` has each stage's name and whether it is an end, in definition order.
+    /// Builds a simulation's report. `stages` has each stage's name and whether it is an end, in
+    /// definition order.
     pub fn of_tally(
         journey: &str,
         stages: &[(String, bool)],
@@ -143,7 +147,8 @@ impl Report {
         }
     }
 
-    /// Fetches a journey's report from the server. The report counts all past incidents, so open ones need a separate query.
+    /// Fetches a journey's report from the server. The report counts all past incidents, so open
+    /// ones need a separate query.
     ///
     /// # Errors
     /// The journey does not exist, or the request fails.

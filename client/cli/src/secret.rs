@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use sojourn_sdk::SecretScope;
 use sojourn_sdk::wire::{ListSecretsResponse, Secret};
 
-/// How much of standard input is read. The server accepts far less, so it never stores a truncated value.
+/// How much of standard input is read. The server accepts far less, so it never stores a truncated
+/// value.
 const INPUT_BYTES: u64 = 1 << 20;
 
 /// `sojourn secret …`.
@@ -15,8 +16,8 @@ const INPUT_BYTES: u64 = 1 << 20;
 pub enum SecretCommand {
     /// Create a secret or replace its value
     ///
-    /// Asks for the value, or reads it from standard input. Add `< FILE` for a value of several lines, such as a private
-    /// key. Everything that uses the secret gets the new value at once.
+    /// Asks for the value, or reads it from standard input. Add `< FILE` for a value of several
+    /// lines, such as a private key. Everything that uses the secret gets the new value at once.
     #[command(name = "put", visible_alias = "set")]
     Set(NamedArgs),
     /// List secrets and what uses them, without their values
@@ -36,7 +37,8 @@ pub enum SecretCommand {
     Rekey(RekeyArgs),
     /// Create the key that encrypts secrets, on a single node that has none
     ///
-    /// The key is a file in the data directory. Backups omit it, and nodes that join later need a copy.
+    /// The key is a file in the data directory. Backups omit it, and nodes that join later need a
+    /// copy.
     CreateKey(RekeyArgs),
 }
 

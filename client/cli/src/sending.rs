@@ -73,7 +73,8 @@ impl ScopeArgs {
         if self.cluster { SendingScope::Cluster } else { SendingScope::Workspace }
     }
 
-    /// Finds the pause that was set on this scope itself. For a workspace, this ignores a cluster-wide pause.
+    /// Finds the pause that was set on this scope itself. For a workspace, this ignores a
+    /// cluster-wide pause.
     fn pause<'a>(&self, status: &'a SendingStatus) -> Option<&'a SendingPause> {
         status.pauses.iter().find(|pause| (pause.workspace == CLUSTER) == self.cluster)
     }
@@ -161,8 +162,8 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
     Ok(())
 }
 
-/// Prints the status after a discard. A partial count is only a warning, because the discard may have been complete and only
-/// the count timed out.
+/// Prints the status after a discard. A partial count is only a warning, because the discard may
+/// have been complete and only the count timed out.
 fn print_remaining(after: &SendingStatus, output: &mut Output) {
     print(after, output);
     if after.partial {

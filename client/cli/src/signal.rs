@@ -21,8 +21,9 @@ pub enum SignalCommand {
     Tail(types::TailArgs),
     /// List signals from the last 30 days that had no effect
     ///
-    /// Without a filter, this lists signals whose type a journey uses, newest first in each shard, and a sample of the signals
-    /// that concerned no execution. With a filter, it lists all matching signals that had no effect.
+    /// Without a filter, this lists signals whose type a journey uses, newest first in each shard,
+    /// and a sample of the signals that concerned no execution. With a filter, it lists all
+    /// matching signals that had no effect.
     Unmatched(unmatched::UnmatchedArgs),
     /// Manage the display names of signal types in path reports
     #[command(subcommand)]
@@ -35,7 +36,8 @@ pub struct SendArgs {
     /// Signal type, such as web.form.submitted
     #[arg(value_name = "TYPE")]
     kind: String,
-    /// Customer identifier, such as email=ada@example.com; if repeated, the first is the customer key
+    /// Customer identifier, such as email=ada@example.com; if repeated, the first is the customer
+    /// key
     #[arg(long, required = true, value_name = "NAME=VALUE")]
     customer: Vec<Identifier>,
     /// Signal data, as a JSON object
@@ -50,7 +52,8 @@ pub struct SendArgs {
     /// Name of the sending application
     #[arg(long, default_value = "cli")]
     source: String,
-    /// Time of the event, such as 2026-11-21T10:00, or 2h for two hours ago; in UTC unless it has an offset [default: now]
+    /// Time of the event, such as 2026-11-21T10:00, or 2h for two hours ago; in UTC unless it has
+    /// an offset [default: now]
     #[arg(long)]
     time: Option<TimeArg>,
 }

@@ -1,5 +1,5 @@
-//! `simulate`: runs journeys on a file of signals offline, in virtual time. It uses the server's rules, the readers of
-//! `signal import` and the report of `journey report`.
+//! `simulate`: runs journeys on a file of signals offline, in virtual time. It uses the server's
+//! rules, the readers of `signal import` and the report of `journey report`.
 
 mod customers;
 mod types;
@@ -42,7 +42,8 @@ pub struct SimulateArgs {
     mapping: MappingArgs,
     #[command(flatten)]
     consent: ConsentArgs,
-    /// After the last signal, advance the clock to this time, such as 2026-11-21 or 2026-11-21T10:00; in --time-zone (default UTC) unless it has an offset
+    /// After the last signal, advance the clock to this time, such as 2026-11-21 or
+    /// 2026-11-21T10:00; in --time-zone (default UTC) unless it has an offset
     #[arg(long, value_name = "TIME")]
     until: Option<TimeArg>,
     /// Process signals in file order instead of time order
@@ -66,7 +67,8 @@ pub(super) fn run(
     for path in &args.journeys {
         match journey::compile(path, output)? {
             Some(mut journey) => {
-                // Set the workspace, so that splits assign customers to the same groups as on a server.
+                // Set the workspace, so that splits assign customers to the same groups as on a
+                // server.
                 if let Some(journey) = std::sync::Arc::get_mut(&mut journey) {
                     journey.workspace.clone_from(&global.workspace);
                 }
@@ -93,7 +95,8 @@ pub(super) fn run(
     simulation
         .check_audiences()
         .map_err(|why| CliError::usage(format!("{why}; pass its file with --audience FILE")))?;
-    // Customers compete for the places under an entry cap, so they cannot be simulated one at a time.
+    // Customers compete for the places under an entry cap, so they cannot be simulated one at a
+    // time.
     let together = compiled.iter().flat_map(|journey| &journey.entry).any(|rule| rule.is_capped());
     let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
     let (mut rows, latest) =
@@ -181,7 +184,8 @@ fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
     Settings::new(given.names, given.shared, ignored.collect::<Result<_, _>>()?).map(Some)
 }
 
-/// Reads all rows, grouped by customer unless customers are simulated `together`. Also returns the latest time.
+/// Reads all rows, grouped by customer unless customers are simulated `together`. Also returns the
+/// latest time.
 fn read(
     args: &SimulateArgs,
     mapping: &ReadSettings,
@@ -245,7 +249,8 @@ fn read(
     Ok((rows, latest))
 }
 
-/// Explains how the clock behaves when signals have no time, or returns `None` if they all have one.
+/// Explains how the clock behaves when signals have no time, or returns `None` if they all have
+/// one.
 fn timeless(all: u64, without: u64) -> Option<String> {
     if without == 0 {
         return None;

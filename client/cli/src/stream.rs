@@ -48,8 +48,8 @@ pub struct PutArgs {
     /// Send only this journey's events; can be repeated
     #[arg(long = "journey", value_name = "NAME")]
     journeys: Vec<String>,
-    /// Send only events of this type, such as execution.ended, message.sent or consent.unsubscribed; can be repeated
-    /// [default: the execution types]
+    /// Send only events of this type, such as execution.ended, message.sent or
+    /// consent.unsubscribed; can be repeated [default: the execution types]
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
     /// Also send the events of imported history
@@ -163,7 +163,8 @@ fn lag(info: &EventStreamInfo) -> String {
     }
 }
 
-/// Describes the stream's last error, and the last period in which events may have expired undelivered.
+/// Describes the stream's last error, and the last period in which events may have expired
+/// undelivered.
 fn problems(info: &EventStreamInfo) -> [Option<String>; 2] {
     let time = |at| show::time(Some(at));
     let error = info.last_error.as_ref();

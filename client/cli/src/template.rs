@@ -17,7 +17,8 @@ use std::path::{Path, PathBuf};
 pub enum TemplateCommand {
     /// Create or replace a template or layout
     ///
-    /// A file without a subject that contains `{{ content }}` is a layout. Save a layout before the templates that use it.
+    /// A file without a subject that contains `{{ content }}` is a layout. Save a layout before the
+    /// templates that use it.
     Put(PutArgs),
     /// List templates and layouts
     List,
@@ -43,7 +44,8 @@ pub struct PutArgs {
     /// Name that journeys use for the template; add a language for a variant, as in welcome.de
     #[arg(value_name = "NAME")]
     name: String,
-    /// Template file: header lines such as `Subject: …`, an empty line, then Markdown or an HTML document
+    /// Template file: header lines such as `Subject: …`, an empty line, then Markdown or an HTML
+    /// document
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]

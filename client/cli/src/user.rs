@@ -22,8 +22,9 @@ const SLOW_DEADLINE: Duration = Duration::from_secs(20);
 pub enum UserCommand {
     /// Invite a person to the workspace
     ///
-    /// The invitation is emailed if the server has a relay. Otherwise this prints a link to pass on. A person who already has
-    /// an account gets the profile at once if you manage all of their access, and otherwise when they accept.
+    /// The invitation is emailed if the server has a relay. Otherwise this prints a link to pass
+    /// on. A person who already has an account gets the profile at once if you manage all of their
+    /// access, and otherwise when they accept.
     Invite {
         /// Email address
         email: String,
@@ -68,7 +69,8 @@ pub enum UserCommand {
     },
     /// Show or change the cluster's login policy
     ///
-    /// A stricter policy ends or shortens existing sessions. The admin socket works whatever the policy says.
+    /// A stricter policy ends or shortens existing sessions. The admin socket works whatever the
+    /// policy says.
     Policy(policy::PolicyArgs),
     #[command(flatten)]
     Own(account::AccountCommand),
@@ -100,7 +102,8 @@ pub struct PersonArgs {
 /// A profile in a workspace.
 #[derive(Debug, clap::Args)]
 pub struct GrantArgs {
-    /// super_admin (always for the whole cluster), admin, standard, developer, external, or a custom profile
+    /// super_admin (always for the whole cluster), admin, standard, developer, external, or a
+    /// custom profile
     #[arg(long, value_name = "PROFILE")]
     profile: String,
     #[command(flatten)]

@@ -10,7 +10,8 @@ pub(crate) fn time(us: Option<i64>) -> Value {
         .map_or(Value::Null, |t| Value::from(t.to_string()))
 }
 
-/// The value of a fact or variable. Bytes are hexadecimal, times are RFC 3339, and durations are seconds followed by `s`.
+/// The value of a fact or variable. Bytes are hexadecimal, times are RFC 3339, and durations are
+/// seconds followed by `s`.
 pub(crate) fn value(value: Option<&v1::Value>) -> Value {
     use v1::value::Kind as K;
     match value.and_then(|v| v.kind.as_ref()) {

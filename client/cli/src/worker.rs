@@ -60,7 +60,8 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         .args(arguments)
         .env("SOJOURN_CALL", &call.name)
         .env("SOJOURN_IDEMPOTENCY_KEY", &call.key)
-        // Existing programs read the idempotency key here, so the worker's own private key moves to another variable.
+        // Existing programs read the idempotency key here, so the worker's own private key moves to
+        // another variable.
         .env("SOJOURN_KEY", &call.key)
         .envs(private_key_file().map(|file| ("SOJOURN_KEY_FILE", file)))
         .env("SOJOURN_JOURNEY", &call.journey)

@@ -108,7 +108,8 @@ struct SettingsArgs {
     /// Company's website
     #[arg(long, value_name = "URL")]
     website: Option<String>,
-    /// Accept events from the pages of this website, such as `https://shop.example`; can be repeated
+    /// Accept events from the pages of this website, such as `https://shop.example`; can be
+    /// repeated
     #[arg(long, value_name = "URL")]
     allow_origin: Vec<String>,
     /// Whether the audit trail records who views customers

@@ -1,7 +1,7 @@
 //! The `Access` service: service accounts, tokens, profiles, and turning on access control.
 //!
-//! Accounts, tokens and profiles belong to the client's workspace. For cluster-wide ones, use a client from
-//! `with_workspace("*")`.
+//! Accounts, tokens and profiles belong to the client's workspace. For cluster-wide ones, use a
+//! client from `with_workspace("*")`.
 
 use crate::client::Client;
 use crate::error::{Code, Error};
@@ -52,7 +52,8 @@ impl Client {
         }
     }
 
-    /// Reports whether the cluster requires credentials. If it does not, the report lists the callers that send none.
+    /// Reports whether the cluster requires credentials. If it does not, the report lists the
+    /// callers that send none.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -61,7 +62,8 @@ impl Client {
         Ok(response.await?.report.unwrap_or_default())
     }
 
-    /// Makes the cluster require credentials, which cannot be undone. With `dry_run`, it only returns the report.
+    /// Makes the cluster require credentials, which cannot be undone. With `dry_run`, it only
+    /// returns the report.
     ///
     /// # Errors
     /// [`Code::Conflict`] if the report lists obstacles.
@@ -152,7 +154,8 @@ impl Client {
     /// Creates a token for a service account. The response has the only copy of its secret.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such account, or [`Code::Invalid`] if `scope` allows more than the account may do.
+    /// [`Code::NotFound`] if there is no such account, or [`Code::Invalid`] if `scope` allows more
+    /// than the account may do.
     pub async fn create_token(
         &self,
         account: &str,
@@ -176,7 +179,8 @@ impl Client {
     /// Replaces a token. The old one keeps working for `overlap`, unless it expires sooner.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such token, or [`Code::Conflict`] if it was already replaced.
+    /// [`Code::NotFound`] if there is no such token, or [`Code::Conflict`] if it was already
+    /// replaced.
     pub async fn rotate_token(
         &self,
         id: &str,
@@ -195,7 +199,8 @@ impl Client {
         self.call_once(rpc::access::RotateToken, request).await
     }
 
-    /// Revokes a token and ends its streams. The response names the nodes that have not confirmed the revocation.
+    /// Revokes a token and ends its streams. The response names the nodes that have not confirmed
+    /// the revocation.
     ///
     /// # Errors
     /// Fails if the catalog has no majority.
@@ -256,8 +261,8 @@ impl Client {
     /// Like [`Client::cluster_init`], but the cluster requires credentials from the start.
     ///
     /// # Errors
-    /// As for [`Client::cluster_init`]. A node of an earlier release creates an open cluster, and the response's `guarded`
-    /// is then false.
+    /// As for [`Client::cluster_init`]. A node of an earlier release creates an open cluster, and
+    /// the response's `guarded` is then false.
     pub async fn cluster_init_secure(&self) -> Result<v1::InitResponse, Error> {
         let request = v1::InitRequest { secure: true };
         self.call_once(rpc::setup::Init, request).await

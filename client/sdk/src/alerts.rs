@@ -5,7 +5,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Lists the alerts that are firing, newest first, optionally followed by recently resolved ones.
+    /// Lists the alerts that are firing, newest first, optionally followed by recently resolved
+    /// ones.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -15,7 +16,8 @@ impl Client {
         Ok(self.call(rpc::alerts::List, request).await?.alerts)
     }
 
-    /// Returns the workspace's alert settings, the defaults, and the signal types that are watched for silence.
+    /// Returns the workspace's alert settings, the defaults, and the signal types that are watched
+    /// for silence.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -27,8 +29,8 @@ impl Client {
     /// Replaces the alert settings. Start from those that [`Client::alert_settings`] returns.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if a rule or recipient is invalid, and [`crate::Code::Conflict`] if the settings have been
-    /// changed since they were read.
+    /// [`crate::Code::Invalid`] if a rule or recipient is invalid, and [`crate::Code::Conflict`] if
+    /// the settings have been changed since they were read.
     pub async fn put_alert_settings(
         &self,
         settings: v1::AlertSettings,

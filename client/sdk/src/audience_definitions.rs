@@ -6,13 +6,13 @@ use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Saves an audience from its YAML definition, unless the same text is saved already. The server then computes its
-    /// members in the background, which starts no journey. If the definition has errors, nothing is saved and the
-    /// response has problems but no audience.
+    /// Saves an audience from its YAML definition, unless the same text is saved already. The
+    /// server then computes its members in the background, which starts no journey. If the
+    /// definition has errors, nothing is saved and the response has problems but no audience.
     ///
     /// # Errors
-    /// Fails if the revision is not `expected_revision` (0 for a new audience), a broadcast to the audience is
-    /// unfinished, or the workspace has reached a limit.
+    /// Fails if the revision is not `expected_revision` (0 for a new audience), a broadcast to the
+    /// audience is unfinished, or the workspace has reached a limit.
     pub async fn put_audience(
         &self,
         text: &str,
@@ -62,11 +62,12 @@ impl Client {
         Ok(response.await?.deleted)
     }
 
-    /// Counts the members that a definition would have among one page of customers, and returns up to `samples` of them.
-    /// Add up the pages until `next_page_token` is empty. Nothing is stored.
+    /// Counts the members that a definition would have among one page of customers, and returns up
+    /// to `samples` of them. Add up the pages until `next_page_token` is empty. Nothing is stored.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the token belongs to another text. Errors in the definition are in the response.
+    /// [`crate::Code::Invalid`] if the token belongs to another text. Errors in the definition are
+    /// in the response.
     pub async fn preview_audience(
         &self,
         text: &str,
@@ -82,12 +83,12 @@ impl Client {
         self.call_patiently(rpc::audiences::Preview, request).await
     }
 
-    /// Returns a page of an audience's members. A short or empty page may not be the last. The request's workspace is
-    /// replaced by the client's.
+    /// Returns a page of an audience's members. A short or empty page may not be the last. The
+    /// request's workspace is replaced by the client's.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the audience does not exist; [`crate::Code::Invalid`] if it has been edited since
-    /// the first page.
+    /// [`crate::Code::NotFound`] if the audience does not exist; [`crate::Code::Invalid`] if it has
+    /// been edited since the first page.
     pub async fn audience_members(
         &self,
         mut request: v1::ListAudienceMembersRequest,

@@ -8,8 +8,9 @@ use sojourn_proto::{rpc, v1};
 use tonic::{Response, Status, Streaming};
 
 impl Client {
-    /// Returns a page of the audit trail. An empty `workspace` means the client's, and `*` selects all rows. To get the next
-    /// page, repeat the request with the response's `next_page_token`, until that is empty.
+    /// Returns a page of the audit trail. An empty `workspace` means the client's, and `*` selects
+    /// all rows. To get the next page, repeat the request with the response's `next_page_token`,
+    /// until that is empty.
     ///
     /// # Errors
     /// [`Code::Denied`] without the permission `audit.read`.
@@ -21,7 +22,8 @@ impl Client {
         self.call_patiently(rpc::audit::List, request).await
     }
 
-    /// Streams new rows of the audit trail. If the stream breaks, pass its last `resume_token` to continue without a gap.
+    /// Streams new rows of the audit trail. If the stream breaks, pass its last `resume_token` to
+    /// continue without a gap.
     ///
     /// # Errors
     /// Fails if the watch cannot be started.

@@ -1,5 +1,5 @@
-//! The `Backups` service, which reads a running cluster's data page by page. Its proto file gives the order of calls.
-//! `sojourn backup` stores the pages in a directory or bucket.
+//! The `Backups` service, which reads a running cluster's data page by page. Its proto file gives
+//! the order of calls. `sojourn backup` stores the pages in a directory or bucket.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -16,9 +16,10 @@ impl Client {
             .map(drop)
     }
 
-    /// Pauses customer merges in a shard until [`Client::backup_mark`] is called, for at most 10 seconds. Returns the number of
-    /// merge steps that the shard has applied. If marking then reports a different number, the backup could lose or duplicate a
-    /// customer, so pause and mark all shards again.
+    /// Pauses customer merges in a shard until [`Client::backup_mark`] is called, for at most 10
+    /// seconds. Returns the number of merge steps that the shard has applied. If marking then
+    /// reports a different number, the backup could lose or duplicate a customer, so pause and mark
+    /// all shards again.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -42,7 +43,8 @@ impl Client {
     /// Reads a page of the state that [`Client::backup_mark`] retained.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the node that retained the state is gone. Start the backup again.
+    /// [`crate::Code::NotFound`] if the node that retained the state is gone. Start the backup
+    /// again.
     pub async fn backup_read(
         &self,
         request: v1::ReadBackupRequest,

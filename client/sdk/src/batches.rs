@@ -46,8 +46,8 @@ impl BatchSpec {
 }
 
 impl Client {
-    /// Fails if `filter` selects by batch or audience and the cluster does not support that. An older server would ignore those
-    /// fields, and select too many executions.
+    /// Fails if `filter` selects by batch or audience and the cluster does not support that. An
+    /// older server would ignore those fields, and select too many executions.
     pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
         if !filter.audiences.is_empty() {
             self.require_feature(Feature::Audiences, "filter by audience").await?;
@@ -73,7 +73,8 @@ impl Client {
         self.call_patiently(rpc::batches::Preview, request).await
     }
 
-    /// Starts a batch, which continues in the background. Repeating the command's ID returns the same batch.
+    /// Starts a batch, which continues in the background. Repeating the command's ID returns the
+    /// same batch.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) -> Result<(), sojourn_sdk::Error> {
@@ -89,7 +90,8 @@ impl Client {
     /// ```
     ///
     /// # Errors
-    /// As for [`Client::preview_batch`], or [`crate::Code::Conflict`] if the workspace has too many unfinished batches.
+    /// As for [`Client::preview_batch`], or [`crate::Code::Conflict`] if the workspace has too many
+    /// unfinished batches.
     pub async fn start_batch(
         &self,
         spec: &BatchSpec,
@@ -122,7 +124,8 @@ impl Client {
     /// Waits until a batch has ended, even if it is paused meanwhile.
     ///
     /// # Errors
-    /// As for [`Client::batch`], or no node has responded for two minutes. The batch itself is unaffected.
+    /// As for [`Client::batch`], or no node has responded for two minutes. The batch itself is
+    /// unaffected.
     pub async fn wait_for_batch(&self, number: u64) -> Result<v1::Batch, Error> {
         self.follow_batch(number, |_| {}).await
     }
@@ -170,7 +173,8 @@ impl Client {
         self.call_patiently(rpc::batches::Pause, request).await
     }
 
-    /// Continues a paused batch, or changes the rate of a running one. A `rate` of 0 keeps the rate.
+    /// Continues a paused batch, or changes the rate of a running one. A `rate` of 0 keeps the
+    /// rate.
     ///
     /// # Errors
     /// As for [`Client::pause_batch`].
@@ -198,10 +202,12 @@ impl Client {
         self.call_patiently(rpc::batches::Cancel, request).await
     }
 
-    /// Returns up to 1,000 of a batch's results, optionally only those with one outcome. Start with an empty `page_token`.
+    /// Returns up to 1,000 of a batch's results, optionally only those with one outcome. Start with
+    /// an empty `page_token`.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the batch has not selected its executions yet, or its results are no longer kept.
+    /// [`crate::Code::Conflict`] if the batch has not selected its executions yet, or its results
+    /// are no longer kept.
     pub async fn batch_results(
         &self,
         number: u64,

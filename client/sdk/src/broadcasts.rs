@@ -8,12 +8,13 @@ use sojourn_proto::{rpc, v1};
 use std::time::Instant;
 
 impl Client {
-    /// Starts a batch that enrols an audience's members in a journey. Without `at_most`, it only counts them, which can take
-    /// up to a minute. Repeating the request's ID returns the same batch. Its workspace is replaced by the client's.
+    /// Starts a batch that enrols an audience's members in a journey. Without `at_most`, it only
+    /// counts them, which can take up to a minute. Repeating the request's ID returns the same
+    /// batch. Its workspace is replaced by the client's.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] with the cause `too_many` if there are more members than `at_most`, or `computing` until the
-    /// audience is ready.
+    /// [`crate::Code::Conflict`] with the cause `too_many` if there are more members than
+    /// `at_most`, or `computing` until the audience is ready.
     pub async fn enrol_audience(
         &self,
         mut request: v1::EnrolAudienceRequest,
@@ -26,11 +27,12 @@ impl Client {
         client.call_patiently(rpc::audiences::EnrolAudience, request).await
     }
 
-    /// Validates a broadcast and counts its recipients, which can take up to a minute. Nothing is stored.
+    /// Validates a broadcast and counts its recipients, which can take up to a minute. Nothing is
+    /// stored.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, or the time has passed;
-    /// [`crate::Code::Conflict`] with the cause `computing` until the audience is ready.
+    /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, or the time has
+    /// passed; [`crate::Code::Conflict`] with the cause `computing` until the audience is ready.
     pub async fn preview_broadcast(
         &self,
         content: v1::BroadcastContent,
@@ -44,12 +46,13 @@ impl Client {
         client.call_patiently(rpc::audiences::PreviewBroadcast, request).await
     }
 
-    /// Sends or schedules one email to each member of an audience. The broadcast's name acts as an idempotency key, so
-    /// repeating the request is safe. The request's workspace is replaced by the client's.
+    /// Sends or schedules one email to each member of an audience. The broadcast's name acts as an
+    /// idempotency key, so repeating the request is safe. The request's workspace is replaced by
+    /// the client's.
     ///
     /// # Errors
-    /// As for [`Client::preview_broadcast`], or [`crate::Code::Conflict`] if there are more members than `at_most` or the name
-    /// belongs to a different broadcast.
+    /// As for [`Client::preview_broadcast`], or [`crate::Code::Conflict`] if there are more members
+    /// than `at_most` or the name belongs to a different broadcast.
     pub async fn send_broadcast(
         &self,
         mut request: v1::SendBroadcastRequest,
@@ -61,8 +64,8 @@ impl Client {
         self.call_patiently(rpc::audiences::SendBroadcast, request).await
     }
 
-    /// Fails if the broadcast uses recipient options that the cluster does not support. An older server would ignore them, and
-    /// send to the whole audience.
+    /// Fails if the broadcast uses recipient options that the cluster does not support. An older
+    /// server would ignore them, and send to the whole audience.
     async fn require_choices(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
         if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
             self.require_feature(Feature::BroadcastChoices, "choose these recipients").await?;
@@ -73,7 +76,8 @@ impl Client {
     /// Changes the time of a broadcast. The request's workspace is replaced by the client's.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if it has started, or [`crate::Code::Invalid`] if the time has passed.
+    /// [`crate::Code::Conflict`] if it has started, or [`crate::Code::Invalid`] if the time has
+    /// passed.
     pub async fn reschedule_broadcast(
         &self,
         mut request: v1::RescheduleBroadcastRequest,
@@ -105,10 +109,12 @@ impl Client {
         Ok(listed.await?.broadcasts)
     }
 
-    /// Waits until a broadcast has ended or is paused, and passes it to `progress` several times a second meanwhile.
+    /// Waits until a broadcast has ended or is paused, and passes it to `progress` several times a
+    /// second meanwhile.
     ///
     /// # Errors
-    /// As for [`Client::broadcast`], or no node has responded for two minutes. The broadcast itself is unaffected.
+    /// As for [`Client::broadcast`], or no node has responded for two minutes. The broadcast itself
+    /// is unaffected.
     pub async fn follow_broadcast(
         &self,
         name: &str,
@@ -133,7 +139,8 @@ impl Client {
         }
     }
 
-    /// Pauses a broadcast. No more recipients are enrolled, and the unsent emails of those already enrolled are held.
+    /// Pauses a broadcast. No more recipients are enrolled, and the unsent emails of those already
+    /// enrolled are held.
     ///
     /// # Errors
     /// [`crate::Code::Conflict`] if it has ended.
@@ -142,7 +149,8 @@ impl Client {
         self.call_patiently(rpc::audiences::PauseBroadcast, request).await
     }
 
-    /// Resumes a paused broadcast. `at_most` sets a new recipient limit, if the recipients have not been selected yet.
+    /// Resumes a paused broadcast. `at_most` sets a new recipient limit, if the recipients have not
+    /// been selected yet.
     ///
     /// # Errors
     /// As for [`Client::pause_broadcast`].

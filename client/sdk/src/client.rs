@@ -1,5 +1,5 @@
-//! The cluster client, and the behaviour that all calls share: the deadline, the workspace and safe retries on other
-//! nodes.
+//! The cluster client, and the behaviour that all calls share: the deadline, the workspace and safe
+//! retries on other nodes.
 
 mod builder;
 
@@ -34,12 +34,13 @@ pub const DEADLINE: Duration = Duration::from_secs(5);
 /// The maximum deadline.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
 
-/// A client for a cluster. Cloning is cheap, and all clones share one connection and one signal stream per node.
+/// A client for a cluster. Cloning is cheap, and all clones share one connection and one signal
+/// stream per node.
 ///
-/// The client learns the topology from the nodes and sends each customer's requests directly to the shard's owner. If
-/// that information is stale, the node forwards the request or names the owner. The client retries on another node when
-/// one fails or does not respond, until the deadline. A node whose advertised address is unreachable from the client is
-/// reached through the other nodes.
+/// The client learns the topology from the nodes and sends each customer's requests directly to the
+/// shard's owner. If that information is stale, the node forwards the request or names the owner.
+/// The client retries on another node when one fails or does not respond, until the deadline. A
+/// node whose advertised address is unreachable from the client is reached through the other nodes.
 #[derive(Clone)]
 pub struct Client {
     nodes: Arc<Nodes>,
@@ -56,8 +57,9 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects to a cluster with the default workspace and deadline. `server` is the address of any node, or several
-    /// separated by commas. The first node that responds supplies the addresses of the others.
+    /// Connects to a cluster with the default workspace and deadline. `server` is the address of
+    /// any node, or several separated by commas. The first node that responds supplies the
+    /// addresses of the others.
     ///
     /// # Errors
     /// [`Code::Invalid`] if an address is malformed, or [`Code::Unreachable`] if no node responds.
@@ -65,12 +67,14 @@ impl Client {
         Client::builder(server).connect().await
     }
 
-    /// Returns a builder for a client with custom settings. `server` is one address, or several separated by commas.
+    /// Returns a builder for a client with custom settings. `server` is one address, or several
+    /// separated by commas.
     pub fn builder(server: impl Into<String>) -> Builder {
         Builder::new(server.into())
     }
 
-    /// Returns a client that shares this connection but uses another deadline, clamped to the allowed range.
+    /// Returns a client that shares this connection but uses another deadline, clamped to the
+    /// allowed range.
     pub fn with_deadline(&self, deadline: Duration) -> Client {
         let deadline = deadline.clamp(Duration::from_millis(1), DEADLINE_MAX);
         Client { deadline, ..self.clone() }
@@ -89,7 +93,8 @@ impl Client {
     /// Checks that a secret, such as a password, can be sent to the client's servers.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if a server is on another machine and does not use TLS, unless `SOJOURN_ALLOW_PLAIN` is 1.
+    /// [`Code::Invalid`] if a server is on another machine and does not use TLS, unless
+    /// `SOJOURN_ALLOW_PLAIN` is 1.
     pub fn require_private_connection(&self) -> Result<(), Error> {
         let servers: Vec<Address> = self.nodes.all().into_iter().collect();
         self.nodes.transport().require_private(&servers)
@@ -102,22 +107,25 @@ impl Client {
 
     /// Sends a signal and waits until it has been durably processed.
     ///
-    /// Until the deadline, the client resends the signal with the same ID if the server is overloaded, the connection
-    /// breaks, the shard changes owner or a node does not respond. This is safe, because a signal that has already
-    /// arrived returns its original receipt. That receipt is marked `duplicate`, even if this client made the first
-    /// attempt. Signals that one client sends for one customer are processed in the order of the calls, whichever nodes
-    /// they pass through. If the workspace links identifiers, so are signals that share any listed identifier.
+    /// Until the deadline, the client resends the signal with the same ID if the server is
+    /// overloaded, the connection breaks, the shard changes owner or a node does not respond. This
+    /// is safe, because a signal that has already arrived returns its original receipt. That
+    /// receipt is marked `duplicate`, even if this client made the first attempt. Signals that one
+    /// client sends for one customer are processed in the order of the calls, whichever nodes they
+    /// pass through. If the workspace links identifiers, so are signals that share any listed
+    /// identifier.
     ///
     /// # Errors
-    /// [`Code::Unreachable`], [`Code::Overloaded`] or [`Code::Denied`] if no server accepted the signal. It was not
-    /// processed.
+    /// [`Code::Unreachable`], [`Code::Overloaded`] or [`Code::Denied`] if no server accepted the
+    /// signal. It was not processed.
     pub async fn send(&self, signal: Signal) -> Result<Outcome, Error> {
         self.enqueue(signal).await?.await
     }
 
-    /// Queues a signal without waiting for its receipt. Use this to send many signals in order. It waits only while
-    /// more than 16,384 signals or 64 MiB are awaiting results. The deadline starts with this call. If a signal is not
-    /// accepted, the same customer's signals that are queued behind it fail too.
+    /// Queues a signal without waiting for its receipt. Use this to send many signals in order. It
+    /// waits only while more than 16,384 signals or 64 MiB are awaiting results. The deadline
+    /// starts with this call. If a signal is not accepted, the same customer's signals that are
+    /// queued behind it fail too.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) -> Result<(), sojourn_sdk::Error> {
@@ -142,8 +150,9 @@ impl Client {
         self.enqueue_in(signal, lanes, deadline).await
     }
 
-    /// Like `enqueue_until`, but with explicit ordering keys (`lanes`): the signal waits for every earlier signal that shares
-    /// one of them. If `lanes` is empty, the signal is ordered by its first identifier.
+    /// Like `enqueue_until`, but with explicit ordering keys (`lanes`): the signal waits for every
+    /// earlier signal that shares one of them. If `lanes` is empty, the signal is ordered by its
+    /// first identifier.
     #[doc(hidden)]
     pub async fn enqueue_in(
         &self,
@@ -181,7 +190,8 @@ impl Client {
         }
     }
 
-    /// Returns the latest connection or server error that is delaying queued signals, if there is one.
+    /// Returns the latest connection or server error that is delaying queued signals, if there is
+    /// one.
     #[doc(hidden)]
     pub fn trouble(&self) -> Option<Error> {
         self.trouble.get().map(|e| e.at_server(&self.server))
@@ -220,8 +230,8 @@ impl Client {
         topology::place(&self.workspace, &customer.name, &customer.value)
     }
 
-    /// Calls any node, and retries until the deadline if it is overloaded or unreachable. Use this only for idempotent
-    /// requests: queries, and commands that carry an ID.
+    /// Calls any node, and retries until the deadline if it is overloaded or unreachable. Use this
+    /// only for idempotent requests: queries, and commands that carry an ID.
     pub(crate) async fn call<R: Rpc<Shape = Unary>>(
         &self,
         method: R,
@@ -249,7 +259,8 @@ impl Client {
         self.attempts(method, place, request, RetryPolicy::Quick).await
     }
 
-    /// Calls any node with a non-idempotent request, and retries only if the response says that nothing was done.
+    /// Calls any node with a non-idempotent request, and retries only if the response says that
+    /// nothing was done.
     pub(crate) async fn call_once<R: Rpc<Shape = Unary>>(
         &self,
         method: R,
@@ -258,8 +269,8 @@ impl Client {
         self.attempts(method, None, request, RetryPolicy::Once).await
     }
 
-    /// Like `call_once`, for a request that is already encoded. `sojourn apply` uses this to send the same bytes that it
-    /// checked with [`Client::rehearse`].
+    /// Like `call_once`, for a request that is already encoded. `sojourn apply` uses this to send
+    /// the same bytes that it checked with [`Client::rehearse`].
     #[doc(hidden)]
     pub async fn call_encoded(&self, path: &'static str, request: Bytes) -> Result<Bytes, Error> {
         self.boxed_attempts(path, None, request, RetryPolicy::Once).await
@@ -276,7 +287,8 @@ impl Client {
         R::decode_response(response.await?).map_err(|status| Error::of_status(&status))
     }
 
-    /// Boxes the future so that the retry loop is compiled once, here, instead of in every crate that awaits a call.
+    /// Boxes the future so that the retry loop is compiled once, here, instead of in every crate
+    /// that awaits a call.
     fn boxed_attempts(
         &self,
         path: &'static str,
@@ -344,7 +356,8 @@ impl Client {
                 Code::Deadline => {}
                 _ => self.nodes.worked(&node),
             }
-            // Retry an overloaded node. After other errors, try every node once before repeating one.
+            // Retry an overloaded node. After other errors, try every node once before repeating
+            // one.
             if error.code() != Code::Overloaded {
                 avoid.push(node);
                 if !self.nodes.has_others(&avoid) {
@@ -357,8 +370,8 @@ impl Client {
             if !error.cause().is_empty() {
                 answer = Some(error.clone());
             }
-            // A retry with too little time left would time out, and the caller would get an unknown outcome instead of the
-            // definite refusal that we already have.
+            // A retry with too little time left would time out, and the caller would get an unknown
+            // outcome instead of the definite refusal that we already have.
             let needed =
                 answer.as_ref().map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));
             if !again || Instant::now() + pause + needed >= until {
@@ -404,8 +417,8 @@ enum RetryPolicy {
     Once,
 }
 
-/// Chooses the error to return after the `last` attempt. A failure to reach a node must not hide the reason that
-/// another node gave in an earlier `answer`.
+/// Chooses the error to return after the `last` attempt. A failure to reach a node must not hide
+/// the reason that another node gave in an earlier `answer`.
 fn final_error(last: Error, answer: Option<Error>) -> Error {
     let is_silence =
         matches!(last.code(), Code::Unreachable | Code::Deadline) && last.cause().is_empty();
@@ -429,7 +442,8 @@ impl std::fmt::Debug for Client {
     }
 }
 
-/// A queued signal. Await it to get the outcome. If you drop it, the signal is still sent, in its original order.
+/// A queued signal. Await it to get the outcome. If you drop it, the signal is still sent, in its
+/// original order.
 #[derive(Debug)]
 pub struct Pending(oneshot::Receiver<Result<Outcome, Error>>);
 

@@ -1,5 +1,5 @@
-//! The `Cluster` service, which inspects and changes nodes and shard placement. Methods return protobuf messages
-//! ([`crate::wire`]).
+//! The `Cluster` service, which inspects and changes nodes and shard placement. Methods return
+//! protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::{Code, Error};
@@ -46,8 +46,8 @@ impl Client {
     /// Makes a waiting node create the cluster.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if a cluster already exists, or [`Code::Unreachable`] if a node in the join list is not
-    /// running.
+    /// [`Code::Conflict`] if a cluster already exists, or [`Code::Unreachable`] if a node in the
+    /// join list is not running.
     pub async fn cluster_init(&self) -> Result<v1::InitResponse, Error> {
         self.call_once(rpc::setup::Init, v1::InitRequest::default()).await
     }
@@ -64,8 +64,8 @@ impl Client {
         self.call_patiently(rpc::setup::BeginRestored, request).await
     }
 
-    /// Puts hooks and endpoints that wait for a decision after a restore into use, as the backup has
-    /// them. Returns those that were still waiting.
+    /// Puts hooks and endpoints that wait for a decision after a restore into use, as the backup
+    /// has them. Returns those that were still waiting.
     ///
     /// # Errors
     /// [`Code::Conflict`] if the restore did not report one of the definitions as changed.
@@ -79,7 +79,8 @@ impl Client {
         Ok(response.await?.accepted)
     }
 
-    /// Returns the nodes, shards and current change, as seen by the node in the response's `node` field.
+    /// Returns the nodes, shards and current change, as seen by the node in the response's `node`
+    /// field.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -91,18 +92,20 @@ impl Client {
     /// Previews a change without making it. An empty list previews a rebalance.
     ///
     /// # Errors
-    /// [`Code::NotFound`] for an unknown node, and [`Code::Conflict`] or [`Code::Invalid`] for an impossible change.
+    /// [`Code::NotFound`] for an unknown node, and [`Code::Conflict`] or [`Code::Invalid`] for an
+    /// impossible change.
     pub async fn cluster_plan(&self, wishes: &[ClusterChange]) -> Result<v1::PlanResponse, Error> {
         let request = v1::PlanRequest { wishes: wishes.iter().map(|w| w.wire()).collect() };
         self.call(rpc::cluster::Plan, request).await
     }
 
-    /// Starts a change, or returns `None` if there is nothing to do. If `expected_layout` is given, the layout must
-    /// still have that version. The request is not idempotent, so it is not retried after an unknown outcome. In that
-    /// case, check [`Client::cluster_status`].
+    /// Starts a change, or returns `None` if there is nothing to do. If `expected_layout` is given,
+    /// the layout must still have that version. The request is not idempotent, so it is not retried
+    /// after an unknown outcome. In that case, check [`Client::cluster_status`].
     ///
     /// # Errors
-    /// The same as [`Client::cluster_plan`], and [`Code::Conflict`] if another change is in progress.
+    /// The same as [`Client::cluster_plan`], and [`Code::Conflict`] if another change is in
+    /// progress.
     pub async fn cluster_apply(
         &self,
         wishes: &[ClusterChange],
@@ -153,8 +156,8 @@ impl Client {
     /// Transfers a shard's ownership to another of its voters.
     ///
     /// # Errors
-    /// [`Code::NotFound`] for an unknown shard or node, or [`Code::Conflict`] if the node is not a voter or is too far
-    /// behind.
+    /// [`Code::NotFound`] for an unknown shard or node, or [`Code::Conflict`] if the node is not a
+    /// voter or is too far behind.
     pub async fn cluster_transfer(
         &self,
         shard: u32,
@@ -165,8 +168,8 @@ impl Client {
         self.call_patiently(rpc::cluster::Transfer, request).await
     }
 
-    /// Repairs the shards whose time is ahead of the cluster's. Check that the cluster's time is right first, and repeat the
-    /// call until no shard remains.
+    /// Repairs the shards whose time is ahead of the cluster's. Check that the cluster's time is
+    /// right first, and repeat the call until no shard remains.
     ///
     /// # Errors
     /// The cluster is below feature level 9.
@@ -174,7 +177,8 @@ impl Client {
         self.call_patiently(rpc::cluster::RepairTime, v1::RepairTimeRequest {}).await
     }
 
-    /// Compares the state hashes of each shard's replicas at the same log position. An empty list verifies all shards.
+    /// Compares the state hashes of each shard's replicas at the same log position. An empty list
+    /// verifies all shards.
     ///
     /// # Errors
     /// Fails only if the comparison could not be made. Differences are reported in the response.

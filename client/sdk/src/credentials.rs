@@ -1,7 +1,8 @@
 //! The credentials file, in which `sojourn login` saves a token for each server.
 //!
-//! The file is `sojourn/credentials.toml` under `$XDG_CONFIG_HOME`, or else under `~/.config`. In every function,
-//! `server` is one address or several separated by commas, as for [`Client::connect`](crate::Client::connect).
+//! The file is `sojourn/credentials.toml` under `$XDG_CONFIG_HOME`, or else under `~/.config`. In
+//! every function, `server` is one address or several separated by commas, as for
+//! [`Client::connect`](crate::Client::connect).
 
 use crate::error::{Code, Error};
 use serde::{Deserialize, Serialize};
@@ -33,10 +34,12 @@ pub fn path() -> Option<PathBuf> {
 /// Returns the token that is saved for a server.
 ///
 /// # Errors
-/// [`Code::Invalid`] if the file is malformed, or if it has a token for this server and other users can read it.
+/// [`Code::Invalid`] if the file is malformed, or if it has a token for this server and other users
+/// can read it.
 pub fn find(server: &str) -> Result<Option<String>, Error> {
     let Some(path) = path() else { return Ok(None) };
-    // Treat an unreadable file as empty: a service or `sudo` may run with another user's home directory.
+    // Treat an unreadable file as empty: a service or `sudo` may run with another user's home
+    // directory.
     let Ok(text) = fs::read_to_string(&path) else {
         return Ok(None);
     };
@@ -70,7 +73,8 @@ pub fn save(server: &str, token: &str) -> Result<PathBuf, Error> {
     Ok(path)
 }
 
-/// Removes a server's token, including from other addresses that it was saved for. Returns whether there was one.
+/// Removes a server's token, including from other addresses that it was saved for. Returns whether
+/// there was one.
 ///
 /// # Errors
 /// [`Code::Invalid`] if the file is malformed or cannot be written.

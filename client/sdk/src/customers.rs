@@ -8,11 +8,13 @@ use crate::signal::{Identifier, Signal};
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Returns a page of the customers whose identifiers or attributes contain every word of `search`, which may be empty.
-    /// Pass the response's token to get the next page; a short page is not necessarily the last.
+    /// Returns a page of the customers whose identifiers or attributes contain every word of
+    /// `search`, which may be empty. Pass the response's token to get the next page; a short page
+    /// is not necessarily the last.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if `page_size` is above 1,000, or the token belongs to another search.
+    /// [`crate::Code::Invalid`] if `page_size` is above 1,000, or the token belongs to another
+    /// search.
     pub async fn list_customers(
         &self,
         search: &str,
@@ -28,7 +30,8 @@ impl Client {
         self.customer_page(request).await
     }
 
-    /// Like [`Client::list_customers`], with every option of the request. Its workspace is ignored in favour of the client's.
+    /// Like [`Client::list_customers`], with every option of the request. Its workspace is ignored
+    /// in favour of the client's.
     ///
     /// # Errors
     /// As for [`Client::list_customers`].
@@ -40,8 +43,9 @@ impl Client {
         self.call(rpc::customers::List, request).await
     }
 
-    /// Creates or updates up to 1,000 customers and records their opt-outs, or with `dry_run` reports what that would do.
-    /// It starts no journey and is safe to repeat. Send those whose status is `Retry` again.
+    /// Creates or updates up to 1,000 customers and records their opt-outs, or with `dry_run`
+    /// reports what that would do. It starts no journey and is safe to repeat. Send those whose
+    /// status is `Retry` again.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if there are too many customers, or they exceed 3 MiB.
@@ -58,8 +62,8 @@ impl Client {
         Ok(self.call_patiently(rpc::customers::Import, request).await?.results)
     }
 
-    /// Sets a customer's attributes as the console does, with a signal of type `console.attribute.edited`. The receipt's
-    /// notes name any attribute that was not saved.
+    /// Sets a customer's attributes as the console does, with a signal of type
+    /// `console.attribute.edited`. The receipt's notes name any attribute that was not saved.
     ///
     /// # Errors
     /// As for [`Client::send`], or if `attributes` does not serialise to a JSON object.
@@ -75,8 +79,8 @@ impl Client {
         self.send(signal).await
     }
 
-    /// Finds customers by the start of an identifier's value or of `name=value`. The maximum `limit` is 100, and 0
-    /// means 20.
+    /// Finds customers by the start of an identifier's value or of `name=value`. The maximum
+    /// `limit` is 100, and 0 means 20.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the prefix is empty.
@@ -93,7 +97,8 @@ impl Client {
         self.call(rpc::customers::Find, request).await
     }
 
-    /// Returns a page of the messages of a customer or a broadcast. A short page is not necessarily the last.
+    /// Returns a page of the messages of a customer or a broadcast. A short page is not necessarily
+    /// the last.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the customer or broadcast does not exist.

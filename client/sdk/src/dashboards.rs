@@ -6,8 +6,8 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Saves a dashboard, given as YAML or JSON. If `expected_revision` is set and differs from the current one (0 for a
-    /// new dashboard), nothing is saved and the response's `saved` is false.
+    /// Saves a dashboard, given as YAML or JSON. If `expected_revision` is set and differs from the
+    /// current one (0 for a new dashboard), nothing is saved and the response's `saved` is false.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the text is not a valid dashboard.
@@ -49,7 +49,8 @@ impl Client {
         Ok(response.await?.deleted)
     }
 
-    /// Computes a dashboard's cards in this client's workspace. A card that fails has an `error` of its own.
+    /// Computes a dashboard's cards in this client's workspace. A card that fails has an `error` of
+    /// its own.
     ///
     /// # Errors
     /// The dashboard does not exist, or its text, period, time zone or filters are invalid.
@@ -62,7 +63,8 @@ impl Client {
         self.call_patiently(rpc::dashboards::Run, request).await
     }
 
-    /// Emails a dashboard of this client's workspace now, and returns the result for each recipient.
+    /// Emails a dashboard of this client's workspace now, and returns the result for each
+    /// recipient.
     ///
     /// # Errors
     /// The dashboard does not exist, or the caller may not send it to one of the addresses.
@@ -76,8 +78,8 @@ impl Client {
         Ok(response.await?.deliveries)
     }
 
-    /// Fails if there are filters and the cluster does not support them. An older server would ignore them, and return or email
-    /// unfiltered results.
+    /// Fails if there are filters and the cluster does not support them. An older server would
+    /// ignore them, and return or email unfiltered results.
     async fn require_filters(&self, filters: &[v1::DashboardSelection]) -> Result<(), Error> {
         if filters.is_empty() {
             return Ok(());
@@ -88,7 +90,8 @@ impl Client {
     /// Sets a dashboard's email schedule, or removes it if `schedule` is `None`.
     ///
     /// # Errors
-    /// The dashboard does not exist, the schedule is invalid, or the caller may not add one of its recipients.
+    /// The dashboard does not exist, the schedule is invalid, or the caller may not add one of its
+    /// recipients.
     pub async fn schedule_dashboard(
         &self,
         name: &str,

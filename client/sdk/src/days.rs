@@ -5,11 +5,12 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Counts entries, exits, conversions and emails by calendar day. The request's workspace is ignored in favour of the
-    /// client's.
+    /// Counts entries, exits, conversions and emails by calendar day. The request's workspace is
+    /// ignored in favour of the client's.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the time zone is unknown or there are too many days. Fails below feature level 9.
+    /// [`crate::Code::Invalid`] if the time zone is unknown or there are too many days. Fails below
+    /// feature level 9.
     pub async fn daily_counts(
         &self,
         mut request: v1::GetDailyCountsRequest,

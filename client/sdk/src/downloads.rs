@@ -13,11 +13,12 @@ fn started(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error
 }
 
 impl Client {
-    /// Checks that the caller may download a whole list, and records that in the audit trail. `name` is the journey,
-    /// audience or batch, or empty.
+    /// Checks that the caller may download a whole list, and records that in the audit trail.
+    /// `name` is the journey, audience or batch, or empty.
     ///
     /// # Errors
-    /// The workspace restricts downloads and the caller lacks `customers.download`, or the audit record cannot be written.
+    /// The workspace restricts downloads and the caller lacks `customers.download`, or the audit
+    /// record cannot be written.
     pub async fn start_download(&self, list: v1::DownloadList, name: &str) -> Result<(), Error> {
         let request = v1::StartDownloadRequest {
             workspace: self.workspace.to_string(),
@@ -47,7 +48,8 @@ impl Client {
         self.call_patiently(rpc::downloads::GetSettings, request).await
     }
 
-    /// Restricts downloads to callers with the permission `customers.download`, or lifts that restriction.
+    /// Restricts downloads to callers with the permission `customers.download`, or lifts that
+    /// restriction.
     ///
     /// # Errors
     /// The cluster is below feature level 9.

@@ -14,7 +14,8 @@ impl Client {
         self.call(rpc::emailsetup::Get, request).await
     }
 
-    /// Replaces the saved email settings. An empty password keeps the saved one, if the relay and user stay the same.
+    /// Replaces the saved email settings. An empty password keeps the saved one, if the relay and
+    /// user stay the same.
     ///
     /// # Errors
     /// A setting is invalid, or the server's configuration already sets an email relay.

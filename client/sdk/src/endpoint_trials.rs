@@ -1,4 +1,5 @@
-//! The `Endpoints` service, which previews and sends test requests to an endpoint without running a journey.
+//! The `Endpoints` service, which previews and sends test requests to an endpoint without running a
+//! journey.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -19,8 +20,8 @@ impl Client {
         }
     }
 
-    /// Returns the request that an operation would make, without sending it. For an endpoint without operations, leave
-    /// `operation` empty and give the body as `inputs`.
+    /// Returns the request that an operation would make, without sending it. For an endpoint
+    /// without operations, leave `operation` empty and give the body as `inputs`.
     ///
     /// # Errors
     /// Fails if the endpoint or operation does not exist, or an input is not valid.
@@ -34,11 +35,12 @@ impl Client {
         self.call(rpc::endpoints::Preview, request).await
     }
 
-    /// Makes one real request to an endpoint, and returns it with its response. The endpoint has until the client's deadline
-    /// to respond.
+    /// Makes one real request to an endpoint, and returns it with its response. The endpoint has
+    /// until the client's deadline to respond.
     ///
     /// # Errors
-    /// As [`Client::preview_endpoint`], or the request may not be sent. The endpoint's own failure is part of the response.
+    /// As [`Client::preview_endpoint`], or the request may not be sent. The endpoint's own failure
+    /// is part of the response.
     pub async fn try_endpoint(
         &self,
         endpoint: &str,

@@ -17,8 +17,9 @@ impl Client {
         self.call(rpc::erasurelists::Read, request).await
     }
 
-    /// Erases the customer in one row of an erasure list, or reports why they were not erased. Repeating this with the same
-    /// identifier and reason erases nothing more. The client's workspace replaces the request's.
+    /// Erases the customer in one row of an erasure list, or reports why they were not erased.
+    /// Repeating this with the same identifier and reason erases nothing more. The client's
+    /// workspace replaces the request's.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the reason is missing or names the customer.

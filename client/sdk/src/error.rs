@@ -132,8 +132,8 @@ impl Error {
         &self.message
     }
 
-    /// Returns the server's machine-readable reason, such as `overloaded_shard` or `unknown_outcome`, or an empty
-    /// string.
+    /// Returns the server's machine-readable reason, such as `overloaded_shard` or
+    /// `unknown_outcome`, or an empty string.
     pub fn cause(&self) -> &str {
         &self.cause
     }
@@ -148,8 +148,8 @@ impl Error {
         self.retry_after
     }
 
-    /// Returns true if the request may have been processed despite the error. Retry with the same ID, or check the
-    /// result.
+    /// Returns true if the request may have been processed despite the error. Retry with the same
+    /// ID, or check the result.
     pub fn is_unknown(&self) -> bool {
         self.unknown
     }
@@ -169,8 +169,8 @@ impl Error {
         self.code == Code::NotFound
     }
 
-    /// Returns true if the credentials are missing, invalid, expired or revoked. Any other [`Code::Denied`] means that
-    /// the caller lacks a permission.
+    /// Returns true if the credentials are missing, invalid, expired or revoked. Any other
+    /// [`Code::Denied`] means that the caller lacks a permission.
     pub fn is_unauthenticated(&self) -> bool {
         self.unauthenticated
     }
@@ -258,8 +258,8 @@ impl Error {
         } else if std::error::Error::source(status).is_some()
             && matches!(status.code(), tonic::Code::Unavailable | tonic::Code::Unknown)
         {
-            // The connection broke after the request was sent, so the outcome is unknown. tonic often reports this as an
-            // `Unknown` status from the server.
+            // The connection broke after the request was sent, so the outcome is unknown. tonic
+            // often reports this as an `Unknown` status from the server.
             error.code = Code::Unreachable;
             error.message = format!("the connection broke: {}", root_cause(status));
             error.unknown = true;
@@ -282,8 +282,8 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-/// Returns the server's message. A response that is not gRPC, or that does not know the service, usually comes from the
-/// wrong port of a node.
+/// Returns the server's message. A response that is not gRPC, or that does not know the service,
+/// usually comes from the wrong port of a node.
 fn message(status: &tonic::Status) -> String {
     let message = status.message();
     let whose = "is this the address where a node serves gRPC to clients (`--listen`)?";

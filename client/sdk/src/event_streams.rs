@@ -1,4 +1,5 @@
-//! The `EventStreams` service, which posts journey events, such as transitions and outcomes, to endpoints.
+//! The `EventStreams` service, which posts journey events, such as transitions and outcomes, to
+//! endpoints.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -15,7 +16,8 @@ impl Client {
         Ok(self.call(rpc::eventstreams::List, request).await?.streams)
     }
 
-    /// Creates an event stream, which starts with the next event, or replaces its settings and keeps its position.
+    /// Creates an event stream, which starts with the next event, or replaces its settings and
+    /// keeps its position.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if its endpoint, a journey or a type does not exist.
@@ -69,12 +71,12 @@ impl Client {
         self.call_patiently(rpc::eventstreams::Resume, request).await
     }
 
-    /// Rewinds an event stream, so that it redelivers the events since `to` (microseconds since the Unix epoch). `None` rewinds
-    /// to the oldest retained event.
+    /// Rewinds an event stream, so that it redelivers the events since `to` (microseconds since the
+    /// Unix epoch). `None` rewinds to the oldest retained event.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if there is no such stream, and [`crate::Code::Invalid`] if the time is in the future or
-    /// its events may have expired.
+    /// [`crate::Code::NotFound`] if there is no such stream, and [`crate::Code::Invalid`] if the
+    /// time is in the future or its events may have expired.
     pub async fn rewind_event_stream(
         &self,
         name: &str,

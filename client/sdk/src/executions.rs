@@ -1,4 +1,5 @@
-//! Queries of the `Executions` service. Methods return protobuf messages ([`crate::wire`]) unchanged.
+//! Queries of the `Executions` service. Methods return protobuf messages ([`crate::wire`])
+//! unchanged.
 
 mod commands;
 
@@ -180,7 +181,8 @@ impl Client {
         self.call_at(rpc::executions::List, place, request).await
     }
 
-    /// Streams all matching executions, fetching pages on demand. The stream ends after the first error.
+    /// Streams all matching executions, fetching pages on demand. The stream ends after the first
+    /// error.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) -> Result<(), sojourn_sdk::Error> {
@@ -201,8 +203,8 @@ impl Client {
         self.pages(self.place_of_filter(&filter), self.list_request(&filter))
     }
 
-    /// Streams executions for a protobuf request, which supports more filters and sorting. The client's workspace is
-    /// used.
+    /// Streams executions for a protobuf request, which supports more filters and sorting. The
+    /// client's workspace is used.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) {
@@ -267,7 +269,8 @@ impl Client {
         self.call(rpc::executions::Count, request).await
     }
 
-    /// Streams an execution's timeline, oldest first, fetching pages on demand. The stream ends after the first error.
+    /// Streams an execution's timeline, oldest first, fetching pages on demand. The stream ends
+    /// after the first error.
     pub fn timeline(
         &self,
         execution: ExecutionRef,
@@ -316,8 +319,9 @@ impl Client {
         self.call_at(rpc::executions::Why, self.place_of(execution), request).await
     }
 
-    /// Streams new events for a journey, execution or customer. An empty or absent filter matches everything. The
-    /// stream ends when the connection closes. To catch up, start a new watch and read the timeline.
+    /// Streams new events for a journey, execution or customer. An empty or absent filter matches
+    /// everything. The stream ends when the connection closes. To catch up, start a new watch and
+    /// read the timeline.
     ///
     /// # Errors
     /// Fails if the watch cannot be started.
@@ -354,7 +358,8 @@ impl Client {
                 return Err(Error::new(crate::Code::Deadline, "the watch did not start in time"));
             }
         };
-        // Merge the server's messages with the liveness check. A `None` from either ends the stream.
+        // Merge the server's messages with the liveness check. A `None` from either ends the
+        // stream.
         let end = || stream::once(std::future::ready(None));
         let sent = answers.map(Some).chain(end());
         let lost = Box::pin(lost)

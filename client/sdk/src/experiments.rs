@@ -1,13 +1,14 @@
-//! Experiments, gradual rollouts, and copying journeys between workspaces. Methods return protobuf messages
-//! ([`crate::wire`]).
+//! Experiments, gradual rollouts, and copying journeys between workspaces. Methods return protobuf
+//! messages ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's metrics cannot be
-    /// computed in time, its periods say why in `metrics_error`, and still have everything else.
+    /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's
+    /// metrics cannot be computed in time, its periods say why in `metrics_error`, and still have
+    /// everything else.
     ///
     /// # Errors
     /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the split does not exist.
@@ -26,8 +27,8 @@ impl Client {
         Ok(response.await?.experiments)
     }
 
-    /// Publishes a version for `share` percent of the customers who enter. The others keep getting the version that was
-    /// live. Call it again to change the share; 100 completes the rollout.
+    /// Publishes a version for `share` percent of the customers who enter. The others keep getting
+    /// the version that was live. Call it again to change the share; 100 completes the rollout.
     ///
     /// # Errors
     /// The same as [`Client::publish`]. It also fails if no other version is live.
@@ -46,12 +47,12 @@ impl Client {
         self.publish_version(request).await
     }
 
-    /// Copies a journey from the client's workspace to the request's `workspace`, as a draft. The response lists the
-    /// templates and endpoints that the journey lacks there.
+    /// Copies a journey from the client's workspace to the request's `workspace`, as a draft. The
+    /// response lists the templates and endpoints that the journey lacks there.
     ///
     /// # Errors
-    /// Fails if the caller may not read the source or edit drafts in the destination, or if the destination has a
-    /// different draft and `replace` is not set.
+    /// Fails if the caller may not read the source or edit drafts in the destination, or if the
+    /// destination has a different draft and `replace` is not set.
     pub async fn copy_journey(
         &self,
         request: v1::CopyJourneyRequest,

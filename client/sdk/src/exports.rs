@@ -6,8 +6,8 @@ use futures_util::{Stream, stream};
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Starts an export of the client's workspace as it is at this moment. With `after`, the `position` of an earlier
-    /// export, it has only the rows that are new or have changed since.
+    /// Starts an export of the client's workspace as it is at this moment. With `after`, the
+    /// `position` of an earlier export, it has only the rows that are new or have changed since.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) -> Result<(), sojourn_sdk::Error> {
@@ -27,7 +27,8 @@ impl Client {
     ///
     /// # Errors
     /// [`Code::Denied`](crate::Code::Denied) without the permission `executions.read`, and
-    /// [`Code::Conflict`](crate::Code::Conflict) if `after` belongs to another cluster, workspace or selection.
+    /// [`Code::Conflict`](crate::Code::Conflict) if `after` belongs to another cluster, workspace
+    /// or selection.
     pub async fn start_export(
         &self,
         selection: v1::ExportSelection,
@@ -41,8 +42,9 @@ impl Client {
         self.call_patiently(rpc::exports::Start, request).await
     }
 
-    /// Returns the page of an export at a cursor, with at most `page_size` rows, or the default if that is 0. Store the
-    /// page's `cursor` together with its rows, and you can resume there at any time. It is empty on the last page.
+    /// Returns the page of an export at a cursor, with at most `page_size` rows, or the default if
+    /// that is 0. Store the page's `cursor` together with its rows, and you can resume there at any
+    /// time. It is empty on the last page.
     ///
     /// # Errors
     /// Fails if a shard has no owner until the deadline. The call is safe to repeat.
@@ -59,7 +61,8 @@ impl Client {
         self.call_patiently(rpc::exports::Read, request).await
     }
 
-    /// Streams the pages of an export from a cursor on. The stream ends after the last page or the first error.
+    /// Streams the pages of an export from a cursor on. The stream ends after the last page or the
+    /// first error.
     pub fn export_pages(
         &self,
         cursor: String,

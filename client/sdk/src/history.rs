@@ -14,13 +14,15 @@ use std::sync::atomic::Ordering;
 pub enum History {
     /// More of this customer's history follows. Their overdue timers wait for it.
     More,
-    /// The customer's history ends here. Their overdue timers fire, without actions, before the receipt is returned.
+    /// The customer's history ends here. Their overdue timers fire, without actions, before the
+    /// receipt is returned.
     Last,
 }
 
 impl Signal {
-    /// Marks the signal as imported history. It is processed as if it had arrived at its own [time](Signal::time), and it
-    /// triggers no actions. Timers that it makes overdue also fire without actions. Send each customer's history oldest first.
+    /// Marks the signal as imported history. It is processed as if it had arrived at its own
+    /// [time](Signal::time), and it triggers no actions. Timers that it makes overdue also fire
+    /// without actions. Send each customer's history oldest first.
     ///
     /// Sending fails with [`Code::Unsupported`] if the cluster cannot import history yet.
     ///
@@ -58,7 +60,8 @@ impl Signal {
 }
 
 impl Receipt {
-    /// For imported history, the IDs of the customer's live executions that have yet to react to it.
+    /// For imported history, the IDs of the customer's live executions that have yet to react to
+    /// it.
     pub fn awaiting_wake(&self) -> impl Iterator<Item = &str> {
         self.notes.iter().filter_map(|note| match Reason::of(note) {
             Reason::AwaitsWake(execution) => Some(execution),
@@ -68,8 +71,8 @@ impl Receipt {
 }
 
 impl Client {
-    /// Ends a customer's history without a further signal, for example because the one marked [`History::Last`] was
-    /// refused. Their overdue timers fire without actions.
+    /// Ends a customer's history without a further signal, for example because the one marked
+    /// [`History::Last`] was refused. Their overdue timers fire without actions.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -80,9 +83,9 @@ impl Client {
         }
     }
 
-    /// Wakes a customer's live executions after a history import: they react once to the imported values, and run any resulting
-    /// actions. [`Receipt::awaiting_wake`] lists those executions. Without this call, they react at their next live signal or
-    /// timer.
+    /// Wakes a customer's live executions after a history import: they react once to the imported
+    /// values, and run any resulting actions. [`Receipt::awaiting_wake`] lists those executions.
+    /// Without this call, they react at their next live signal or timer.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -93,8 +96,9 @@ impl Client {
         }
     }
 
-    /// Returns a lower bound on the cluster's feature level. An authenticated caller may lack permission to read the cluster's
-    /// status, but being authenticated proves that the cluster has reached the level that added access control.
+    /// Returns a lower bound on the cluster's feature level. An authenticated caller may lack
+    /// permission to read the cluster's status, but being authenticated proves that the cluster has
+    /// reached the level that added access control.
     async fn known_feature_level(&self) -> Result<u32, Error> {
         if self.who_am_i().await.is_ok_and(|me| me.principal != 0) {
             return Ok(Feature::AccessControl.min_level());
@@ -102,8 +106,9 @@ impl Client {
         Ok(self.cluster_status().await?.feature_level)
     }
 
-    /// Fails unless the cluster supports `feature`, which must be of level 9 or later. Call this before sending fields that an
-    /// older server would ignore. `purpose` completes the error message "cannot …".
+    /// Fails unless the cluster supports `feature`, which must be of level 9 or later. Call this
+    /// before sending fields that an older server would ignore. `purpose` completes the error
+    /// message "cannot …".
     #[doc(hidden)]
     pub async fn require_feature(&self, feature: Feature, purpose: &str) -> Result<(), Error> {
         let message = match Box::pin(self.who_am_i()).await?.feature_level {
@@ -117,8 +122,8 @@ impl Client {
         Err(Error::new(Code::Unsupported, message))
     }
 
-    /// Fails unless the cluster supports history imports. An older server would treat the signals as live and run their
-    /// actions.
+    /// Fails unless the cluster supports history imports. An older server would treat the signals
+    /// as live and run their actions.
     #[doc(hidden)]
     pub async fn require_history(&self) -> Result<(), Error> {
         // A cluster's feature level never falls.

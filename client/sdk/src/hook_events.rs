@@ -20,10 +20,12 @@ impl Client {
         self.call(rpc::hookevents::Get, request).await
     }
 
-    /// Replays all of a hook's dropped events through its current mapping, and returns the totals. A dry run only counts them.
+    /// Replays all of a hook's dropped events through its current mapping, and returns the totals.
+    /// A dry run only counts them.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the hook does not exist. After any other error, it is safe to call this again.
+    /// [`crate::Code::NotFound`] if the hook does not exist. After any other error, it is safe to
+    /// call this again.
     pub async fn replay_hook(
         &self,
         name: &str,

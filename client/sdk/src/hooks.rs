@@ -53,8 +53,8 @@ impl Client {
         self.call(rpc::hooks::Get, request).await
     }
 
-    /// Issues and returns a new URL for a hook. The old URL works for one more day, unless `now` is true. For a write
-    /// key, this returns the new key.
+    /// Issues and returns a new URL for a hook. The old URL works for one more day, unless `now` is
+    /// true. For a write key, this returns the new key.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the hook does not exist.
@@ -69,7 +69,8 @@ impl Client {
         Ok(if renewed.write_key.is_empty() { renewed.address } else { renewed.write_key })
     }
 
-    /// Returns the signals that a request would produce, without sending them. The hook need not have been saved.
+    /// Returns the signals that a request would produce, without sending them. The hook need not
+    /// have been saved.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the hook is invalid or the body cannot be read.

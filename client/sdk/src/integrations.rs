@@ -23,7 +23,8 @@ impl Client {
         Ok(self.call(rpc::integrations::List, request).await?.integrations)
     }
 
-    /// Creates or updates an integration, with its hook and endpoint. The client sets the request's workspace.
+    /// Creates or updates an integration, with its hook and endpoint. The client sets the request's
+    /// workspace.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the preset is unknown, or a setting or credential is missing.

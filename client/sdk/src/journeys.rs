@@ -1,4 +1,5 @@
-//! The `Journeys` service: definitions, endpoints and reports. Methods return protobuf messages ([`crate::wire`]).
+//! The `Journeys` service: definitions, endpoints and reports. Methods return protobuf messages
+//! ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::{Code, Error};
@@ -7,8 +8,8 @@ use sojourn_proto::{rpc, v1};
 /// The effect of deactivating a journey on its active executions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deactivation {
-    /// Executions stop moving, and their signals and timers wait until the journey is activated again. New entries are refused;
-    /// to queue them instead, use [`Client::pause_journey`].
+    /// Executions stop moving, and their signals and timers wait until the journey is activated
+    /// again. New entries are refused; to queue them instead, use [`Client::pause_journey`].
     Hold,
     /// The journey is closed to entry, its signals are dropped and its timers wait.
     Drop,
@@ -20,14 +21,16 @@ impl Client {
     /// Checks a journey definition in the same way as publishing does.
     ///
     /// # Errors
-    /// Fails only if the check could not be run. Problems in the definition are reported in the response.
+    /// Fails only if the check could not be run. Problems in the definition are reported in the
+    /// response.
     pub async fn validate(&self, text: &str) -> Result<v1::ValidateResponse, Error> {
         let request =
             v1::ValidateRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
         self.call(rpc::journeys::Validate, request).await
     }
 
-    /// Creates an immutable version and makes it live for new executions. Identical text reuses the existing version.
+    /// Creates an immutable version and makes it live for new executions. Identical text reuses the
+    /// existing version.
     ///
     /// # Errors
     /// [`Code::Invalid`] if the definition has errors, which are listed as violations.
@@ -78,7 +81,8 @@ impl Client {
         response.journey.ok_or_else(|| without("a journey"))
     }
 
-    /// Like [`Client::activate`], but reports how many customers were waiting to enter, and can discard their entries.
+    /// Like [`Client::activate`], but reports how many customers were waiting to enter, and can
+    /// discard their entries.
     ///
     /// # Errors
     /// [`Code::NotFound`] if the journey does not exist.
@@ -145,8 +149,8 @@ impl Client {
             .ok_or_else(|| without("a journey"))
     }
 
-    /// Deletes a journey or version that has no active executions. Its timelines stay readable, and publishing it again
-    /// restores it.
+    /// Deletes a journey or version that has no active executions. Its timelines stay readable, and
+    /// publishing it again restores it.
     ///
     /// # Errors
     /// [`Code::Conflict`] if it has active executions, or [`Code::NotFound`] if it does not exist.
@@ -196,7 +200,8 @@ impl Client {
         response.endpoint.ok_or_else(|| without("an endpoint"))
     }
 
-    /// As [`Client::put_endpoint`], and also returns warnings, such as about a credential that the server cannot read.
+    /// As [`Client::put_endpoint`], and also returns warnings, such as about a credential that the
+    /// server cannot read.
     ///
     /// # Errors
     /// As [`Client::put_endpoint`].
@@ -222,8 +227,8 @@ impl Client {
         Ok(self.endpoint_states().await?.endpoints)
     }
 
-    /// Lists the workspace's endpoints with their state: the circuit breaker, and the numbers of running and queued
-    /// webhooks.
+    /// Lists the workspace's endpoints with their state: the circuit breaker, and the numbers of
+    /// running and queued webhooks.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -235,7 +240,8 @@ impl Client {
     /// Deletes an endpoint.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if the endpoint does not exist, or [`Code::Conflict`] if a live journey uses it.
+    /// [`Code::NotFound`] if the endpoint does not exist, or [`Code::Conflict`] if a live journey
+    /// uses it.
     pub async fn delete_endpoint(&self, name: &str, actor: &str) -> Result<(), Error> {
         let request = v1::DeleteEndpointRequest {
             workspace: self.workspace.to_string(),

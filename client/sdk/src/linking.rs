@@ -7,11 +7,12 @@ use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Turns on identifier linking for the workspace, or changes its settings. A change may append identifier names, but not
-    /// remove or reorder them.
+    /// Turns on identifier linking for the workspace, or changes its settings. A change may append
+    /// identifier names, but not remove or reorder them.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if the settings are invalid, or [`Code::Conflict`] if names were removed or reordered.
+    /// [`Code::Invalid`] if the settings are invalid, or [`Code::Conflict`] if names were removed
+    /// or reordered.
     pub async fn put_identity(
         &self,
         settings: v1::IdentitySettings,
@@ -27,7 +28,8 @@ impl Client {
         Ok(saved)
     }
 
-    /// Returns the workspace's identity settings. They are absent if linking is off or the server does not support it.
+    /// Returns the workspace's identity settings. They are absent if linking is off or the server
+    /// does not support it.
     ///
     /// # Errors
     /// No node responded.
@@ -42,10 +44,12 @@ impl Client {
         Ok(found)
     }
 
-    /// Links identifiers as if one signal had carried all of them. Conflicting identifiers are reported and left unlinked.
+    /// Links identifiers as if one signal had carried all of them. Conflicting identifiers are
+    /// reported and left unlinked.
     ///
     /// # Errors
-    /// [`Code::Invalid`] unless the identifiers use at least two different names from the workspace's identity settings.
+    /// [`Code::Invalid`] unless the identifiers use at least two different names from the
+    /// workspace's identity settings.
     pub async fn link(
         &self,
         identifiers: &[Identifier],
@@ -61,11 +65,12 @@ impl Client {
         self.call_patiently(rpc::linking::Link, request).await
     }
 
-    /// Merges two customers, even if their identifiers conflict. The merged customer keeps the key of `into`, unless the key of
-    /// `from` ranks higher in the workspace's identity settings.
+    /// Merges two customers, even if their identifiers conflict. The merged customer keeps the key
+    /// of `into`, unless the key of `from` ranks higher in the workspace's identity settings.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if either customer does not exist, or [`Code::Conflict`] if they exceed a limit together.
+    /// [`Code::NotFound`] if either customer does not exist, or [`Code::Conflict`] if they exceed a
+    /// limit together.
     pub async fn merge(
         &self,
         from: &Identifier,
@@ -103,7 +108,8 @@ impl Client {
         }
     }
 
-    /// Makes a linked identifier a separate customer again, together with those that were linked through it.
+    /// Makes a linked identifier a separate customer again, together with those that were linked
+    /// through it.
     ///
     /// # Errors
     /// [`Code::Conflict`] if the identifier is a customer's key.
@@ -122,8 +128,8 @@ impl Client {
         self.call_patiently(rpc::linking::Unlink, request).await
     }
 
-    /// Resolves up to 1,000 identifiers to their customers' keys. An unknown identifier resolves to itself. Do not cache the
-    /// result: a merge or an unlink changes it.
+    /// Resolves up to 1,000 identifiers to their customers' keys. An unknown identifier resolves to
+    /// itself. Do not cache the result: a merge or an unlink changes it.
     ///
     /// # Errors
     /// [`Code::Invalid`] if an identifier is invalid or there are too many.
@@ -136,8 +142,8 @@ impl Client {
         Ok(found.keys.into_iter().map(Identifier::of_wire).collect())
     }
 
-    /// Returns a page of the identifiers that could not be linked. Start with an empty token, and continue until the
-    /// response's token is empty.
+    /// Returns a page of the identifiers that could not be linked. Start with an empty token, and
+    /// continue until the response's token is empty.
     ///
     /// # Errors
     /// A shard has no owner.
@@ -149,8 +155,9 @@ impl Client {
         self.call_patiently(rpc::linking::ListConflicts, request).await
     }
 
-    /// Scans one page of the identifiers that signals carried before linking was turned on. Links them if `apply` is true, and
-    /// otherwise only counts them. Paging works as in [`Client::conflicts`].
+    /// Scans one page of the identifiers that signals carried before linking was turned on. Links
+    /// them if `apply` is true, and otherwise only counts them. Paging works as in
+    /// [`Client::conflicts`].
     ///
     /// # Errors
     /// [`Code::Conflict`] if linking is off.

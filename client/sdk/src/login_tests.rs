@@ -6,7 +6,8 @@ use sojourn_proto::rpc::logintests;
 use sojourn_proto::v1;
 
 impl Client {
-    /// Starts a test login. Open the returned URL in a browser, then call [`Client::finish_login_test`].
+    /// Starts a test login. Open the returned URL in a browser, then call
+    /// [`Client::finish_login_test`].
     ///
     /// # Errors
     /// The provider is unknown or unreachable, or the caller lacks `cluster.access`.
@@ -18,8 +19,8 @@ impl Client {
         self.call(logintests::Begin, request).await
     }
 
-    /// Reports the provider's claims and what a real login would have done, without creating a session or an account.
-    /// `redirected_url` is where the provider sent the browser.
+    /// Reports the provider's claims and what a real login would have done, without creating a
+    /// session or an account. `redirected_url` is where the provider sent the browser.
     ///
     /// # Errors
     /// The provider's response is invalid, or the URL belongs to another test.

@@ -25,7 +25,8 @@ impl Client {
         self.call_patiently(logins::UpdatePolicy, request).await
     }
 
-    /// Asks the server to email a password reset link. This succeeds whether or not the address has an account.
+    /// Asks the server to email a password reset link. This succeeds whether or not the address has
+    /// an account.
     ///
     /// # Errors
     /// The server has no email relay, or the policy does not allow it.

@@ -11,10 +11,12 @@ fn named(workspace: &str, person: &str) -> v1::GetPersonRequest {
 
 /// `workspace` is a name, or `*` for every workspace, and `person` is an email address or ID.
 impl Client {
-    /// Removes a person like [`Client::remove_person`], with the option of revoking the tokens that they created.
+    /// Removes a person like [`Client::remove_person`], with the option of revoking the tokens that
+    /// they created.
     ///
     /// # Errors
-    /// The person or a token has permissions that the caller lacks, or they are the last super administrator.
+    /// The person or a token has permissions that the caller lacks, or they are the last super
+    /// administrator.
     pub async fn offboard_person(
         &self,
         request: v1::RemovePersonRequest,

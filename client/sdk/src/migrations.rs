@@ -6,7 +6,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl BatchSpec {
-    /// A batch that migrates the running executions of a journey. Use `filter` to migrate only some of them.
+    /// A batch that migrates the running executions of a journey. Use `filter` to migrate only some
+    /// of them.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_sdk::Client) -> Result<(), sojourn_sdk::Error> {
@@ -37,12 +38,13 @@ impl BatchSpec {
 }
 
 impl Client {
-    /// Previews a migration of the running executions that match `filter`, and changes nothing. A longer deadline lets the
-    /// server examine more of them.
+    /// Previews a migration of the running executions that match `filter`, and changes nothing. A
+    /// longer deadline lets the server examine more of them.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the journey or a version does not exist, or [`crate::Code::Invalid`] if the stage map names
-    /// an unknown stage. A stage that has executions but no counterpart in the new version is reported in the response.
+    /// [`crate::Code::NotFound`] if the journey or a version does not exist, or
+    /// [`crate::Code::Invalid`] if the stage map names an unknown stage. A stage that has
+    /// executions but no counterpart in the new version is reported in the response.
     pub async fn plan_migration(
         &self,
         journey: &str,

@@ -1,4 +1,5 @@
-//! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of recent failures.
+//! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of
+//! recent failures.
 
 use crate::error::{Code, Error};
 use crate::presence::answers;
@@ -16,7 +17,8 @@ pub type Address = Arc<str>;
 
 /// The connection timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
-/// The initial and maximum backoff for an unresponsive node. It applies only while others are available.
+/// The initial and maximum backoff for an unresponsive node. It applies only while others are
+/// available.
 const REST_FIRST: Duration = Duration::from_millis(250);
 const REST_MAX: Duration = Duration::from_secs(5);
 
@@ -83,8 +85,8 @@ impl Nodes {
             .map(|seed| async move {
                 let connecting = async {
                     let channel = self.transport.connect(seed, within).await?;
-                    // Probe the node with a call, because the operating system still accepts connections for a suspended
-                    // process.
+                    // Probe the node with a call, because the operating system still accepts
+                    // connections for a suspended process.
                     if several {
                         answers(channel.clone()).await?;
                     }
@@ -155,7 +157,8 @@ impl Nodes {
         self.inner().channels.insert(address.clone(), channel);
     }
 
-    /// Returns the seed or verified node at an advertised `host:port`, whichever scheme it is reached with.
+    /// Returns the seed or verified node at an advertised `host:port`, whichever scheme it is
+    /// reached with.
     pub fn find(&self, advertised: &str) -> Option<Address> {
         fn authority(address: &str) -> &str {
             address.split_once("://").map_or(address, |(_, rest)| rest)
@@ -165,8 +168,8 @@ impl Nodes {
         known.find(|known| authority(known) == authority(&wanted))
     }
 
-    /// Picks the owner of the customer with this hash, or else the default node, or else one that has not failed recently.
-    /// Nodes in `avoid` are the last resort.
+    /// Picks the owner of the customer with this hash, or else the default node, or else one that
+    /// has not failed recently. Nodes in `avoid` are the last resort.
     pub fn pick(&self, hash: Option<u64>, avoid: &[Address]) -> Address {
         let view = self.view();
         let now = Instant::now();
@@ -214,8 +217,8 @@ impl Nodes {
         self.seeds.iter().chain(self.view().all()).any(|a| !than.contains(a))
     }
 
-    /// Records a failure and increases the node's backoff. Its channel is replaced, because one whose background task has ended
-    /// never recovers.
+    /// Records a failure and increases the node's backoff. Its channel is replaced, because one
+    /// whose background task has ended never recovers.
     pub fn failed(&self, address: &Address) {
         let mut inner = self.inner();
         inner.channels.remove(address);

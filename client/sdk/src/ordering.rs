@@ -1,4 +1,5 @@
-//! Decides which earlier signals a signal must wait for, which depends on the workspace's identity settings.
+//! Decides which earlier signals a signal must wait for, which depends on the workspace's identity
+//! settings.
 
 use crate::client::Client;
 use crate::topology;
@@ -51,8 +52,8 @@ impl Ordering {
         self.lock().insert(workspace.clone(), Known { linking, asked });
     }
 
-    /// Returns the cached settings, and whether the caller should refresh them. Only one caller per [`REFRESH`] period is told
-    /// to.
+    /// Returns the cached settings, and whether the caller should refresh them. Only one caller per
+    /// [`REFRESH`] period is told to.
     fn get(&self, workspace: &Arc<str>) -> (Linking, bool) {
         let (mut all, now) = (self.lock(), Instant::now());
         let known = all.get(workspace);
@@ -67,9 +68,10 @@ impl Ordering {
 }
 
 impl Client {
-    /// Returns a signal's ordering keys (lanes): the hash of each identifier that may be linked. Signals that share a lane are
-    /// sent in order. An empty list orders the signal by its first identifier only. This never blocks: until the workspace's
-    /// identity settings have been fetched, every identifier gets a lane.
+    /// Returns a signal's ordering keys (lanes): the hash of each identifier that may be linked.
+    /// Signals that share a lane are sent in order. An empty list orders the signal by its first
+    /// identifier only. This never blocks: until the workspace's identity settings have been
+    /// fetched, every identifier gets a lane.
     pub(crate) fn lanes(&self, signal: &v1::Signal) -> Vec<u64> {
         if signal.identifiers.len() < 2 {
             return Vec::new();

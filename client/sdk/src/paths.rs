@@ -26,12 +26,13 @@ pub enum Paths<'a> {
 }
 
 impl Client {
-    /// Returns a path report as JSON. Pass one report name, several separated by commas, or `all`. For more than one,
-    /// the result is an object of reports. `config` is a JSON object. docs/reference/path-reports.md describes the reports and the
-    /// configuration.
+    /// Returns a path report as JSON. Pass one report name, several separated by commas, or `all`.
+    /// For more than one, the result is an object of reports. `config` is a JSON object.
+    /// docs/reference/path-reports.md describes the reports and the configuration.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the report is unknown or the configuration lacks a key that it needs.
+    /// [`crate::Code::Invalid`] if the report is unknown or the configuration lacks a key that it
+    /// needs.
     pub async fn path_report(
         &self,
         report: &str,
@@ -55,7 +56,8 @@ impl Client {
         self.request_path_report(report, config, paths, audience, false).await
     }
 
-    /// Like [`Client::path_report_within`], but the emails that customers were sent are events too, such as `email.sent`.
+    /// Like [`Client::path_report_within`], but the emails that customers were sent are events too,
+    /// such as `email.sent`.
     ///
     /// # Errors
     /// As for [`Client::path_report_within`]; [`crate::Code::Invalid`] for the stages of a journey.
@@ -112,8 +114,8 @@ impl Client {
         Ok(answer)
     }
 
-    /// Returns up to 50 reports, in order. Reports on the same paths read them only once, and an invalid one gets an
-    /// error in its place.
+    /// Returns up to 50 reports, in order. Reports on the same paths read them only once, and an
+    /// invalid one gets an error in its place.
     ///
     /// # Errors
     /// The server cannot read the paths in time.
@@ -130,8 +132,8 @@ impl Client {
         Ok(response.results)
     }
 
-    /// Generates a journey from the `top` most frequent paths, and tests it on the customers who took them. `config` is
-    /// the same as for [`Self::path_report`].
+    /// Generates a journey from the `top` most frequent paths, and tests it on the customers who
+    /// took them. `config` is the same as for [`Self::path_report`].
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if there are no paths.
@@ -212,9 +214,9 @@ impl Client {
         self.call_patiently(rpc::paths::ChangeDefinition, request).await
     }
 
-    /// Saves the draft of a path definition, which does not have to be valid. An empty text deletes the draft. If its
-    /// current revision is not `expected_revision` (0 for a new draft), nothing is saved and the response's `saved` is
-    /// false.
+    /// Saves the draft of a path definition, which does not have to be valid. An empty text deletes
+    /// the draft. If its current revision is not `expected_revision` (0 for a new draft), nothing
+    /// is saved and the response's `saved` is false.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the name is invalid or a limit on drafts is reached.

@@ -18,7 +18,8 @@ impl Client {
     /// Starts a session and returns its token, for [`crate::Builder::token`].
     ///
     /// # Errors
-    /// The credentials are wrong, there were too many failed attempts, or the connection is not private.
+    /// The credentials are wrong, there were too many failed attempts, or the connection is not
+    /// private.
     pub async fn login(&self, request: v1::LoginRequest) -> Result<v1::LoginResponse, Error> {
         self.require_private_connection()?;
         self.call_once(people::Login, request).await
@@ -96,8 +97,8 @@ impl Client {
         Ok(response.await?.sessions)
     }
 
-    /// Ends one of the logged-in person's sessions or, if `id` is `None`, all except the current one. Returns how many were
-    /// ended.
+    /// Ends one of the logged-in person's sessions or, if `id` is `None`, all except the current
+    /// one. Returns how many were ended.
     ///
     /// # Errors
     /// The caller is not a person.
@@ -108,7 +109,8 @@ impl Client {
     }
 }
 
-/// Administration. `workspace` is a name, or `*` for every workspace, and `person` is an email address or ID.
+/// Administration. `workspace` is a name, or `*` for every workspace, and `person` is an email
+/// address or ID.
 impl Client {
     /// Lists the people who have access to a workspace.
     ///
@@ -213,7 +215,8 @@ impl Client {
         Ok(response.await?.providers)
     }
 
-    /// Deletes a login provider and ends the sessions of the people who use it. Returns false if it did not exist.
+    /// Deletes a login provider and ends the sessions of the people who use it. Returns false if it
+    /// did not exist.
     ///
     /// # Errors
     /// The caller lacks `cluster.access`, or no super administrator could log in afterwards.

@@ -8,7 +8,8 @@ impl Client {
     /// Uploads a PNG, JPEG or GIF picture, which emails can then use as `picture:NAME`.
     ///
     /// # Errors
-    /// The picture is not valid or exceeds a limit, or another one has this name and `replace` is false.
+    /// The picture is not valid or exceeds a limit, or another one has this name and `replace` is
+    /// false.
     pub async fn put_picture(
         &self,
         name: &str,

@@ -1,8 +1,8 @@
-//! Checks that a node is still alive during a long call, because a suspended process or a network partition does not
-//! close the connection.
+//! Checks that a node is still alive during a long call, because a suspended process or a network
+//! partition does not close the connection.
 //!
-//! The check is an RPC. HTTP/2 pings would be cheaper, but by default servers and proxies close a connection that sends
-//! more than one every five minutes (gRFC A8, `too_many_pings`).
+//! The check is an RPC. HTTP/2 pings would be cheaper, but by default servers and proxies close a
+//! connection that sends more than one every five minutes (gRFC A8, `too_many_pings`).
 
 use crate::error::{Error, root_cause};
 use crate::transport::Channel;

@@ -19,11 +19,12 @@ pub struct EraseOptions {
 }
 
 impl Client {
-    /// Returns a page of everything stored about a customer, as lines of JSON. Start with an empty `page_token`.
+    /// Returns a page of everything stored about a customer, as lines of JSON. Start with an empty
+    /// `page_token`.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the customer does not exist, or [`crate::Code::Conflict`] if they were merged or
-    /// unlinked since the first page.
+    /// [`crate::Code::NotFound`] if the customer does not exist, or [`crate::Code::Conflict`] if
+    /// they were merged or unlinked since the first page.
     pub async fn export_customer(
         &self,
         customer: &Identifier,
@@ -32,7 +33,8 @@ impl Client {
         self.export_records(customer, v1::RecordScope::Unspecified, page_token).await
     }
 
-    /// Like [`Client::export_customer`], but `scope` selects which of the records that carry the identifier are exported.
+    /// Like [`Client::export_customer`], but `scope` selects which of the records that carry the
+    /// identifier are exported.
     ///
     /// # Errors
     /// As for [`Client::export_customer`].
@@ -51,7 +53,8 @@ impl Client {
         self.call_patiently(rpc::privacy::Export, request).await
     }
 
-    /// Searches the whole workspace for the records that carry an identifier, and says which of them an erasure would cover.
+    /// Searches the whole workspace for the records that carry an identifier, and says which of
+    /// them an erasure would cover.
     ///
     /// # Errors
     /// A shard is unavailable.
@@ -75,12 +78,12 @@ impl Client {
         }
     }
 
-    /// Erases a customer and all of their linked identifiers irreversibly, and returns the receipt. The command's reason
-    /// is kept forever, and repeating its ID returns the same receipt.
+    /// Erases a customer and all of their linked identifiers irreversibly, and returns the receipt.
+    /// The command's reason is kept forever, and repeating its ID returns the same receipt.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the customer does not exist, or [`crate::Code::Conflict`] if the records that carry
-    /// the identifier may all be other people's.
+    /// [`crate::Code::NotFound`] if the customer does not exist, or [`crate::Code::Conflict`] if
+    /// the records that carry the identifier may all be other people's.
     pub async fn erase_customer(
         &self,
         customer: &Identifier,
@@ -90,8 +93,9 @@ impl Client {
         self.erase_records(customer, "", command, options).await
     }
 
-    /// Like [`Client::erase_customer`], but takes the `search_token` from [`Client::find_records`]. That search has no time
-    /// limit, whereas an erasure without a token searches for only half of its deadline.
+    /// Like [`Client::erase_customer`], but takes the `search_token` from [`Client::find_records`].
+    /// That search has no time limit, whereas an erasure without a token searches for only half of
+    /// its deadline.
     ///
     /// # Errors
     /// As for [`Client::erase_customer`].
@@ -116,10 +120,12 @@ impl Client {
         self.call_patiently(rpc::privacy::Erase, request).await
     }
 
-    /// Returns the receipt of an erasure. With `verify`, every node also searches for that identifier of the customer.
+    /// Returns the receipt of an erasure. With `verify`, every node also searches for that
+    /// identifier of the customer.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if there is no such erasure, or [`crate::Code::Invalid`] if it did not cover `verify`.
+    /// [`crate::Code::NotFound`] if there is no such erasure, or [`crate::Code::Invalid`] if it did
+    /// not cover `verify`.
     pub async fn erasure(
         &self,
         id: &str,
@@ -133,7 +139,8 @@ impl Client {
         self.call_patiently(rpc::privacy::GetErasure, request).await
     }
 
-    /// Returns a page of the workspace's erasure receipts, newest first. A `page_size` of 0 means 100.
+    /// Returns a page of the workspace's erasure receipts, newest first. A `page_size` of 0
+    /// means 100.
     ///
     /// # Errors
     /// No node responded.
@@ -150,8 +157,8 @@ impl Client {
         self.call_patiently(rpc::privacy::ListErasures, request).await
     }
 
-    /// Records that the steps in a receipt's `todo` were done, which completes it. With `forget_locations`, later
-    /// erasures skip the backup locations that this one could not reach.
+    /// Records that the steps in a receipt's `todo` were done, which completes it. With
+    /// `forget_locations`, later erasures skip the backup locations that this one could not reach.
     ///
     /// # Errors
     /// [`crate::Code::Conflict`] if a node has not purged yet.

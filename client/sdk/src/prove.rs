@@ -1,16 +1,17 @@
-//! Drafts, tests, plans and replays, which prepare a journey for publishing. Methods return protobuf messages
-//! ([`crate::wire`]).
+//! Drafts, tests, plans and replays, which prepare a journey for publishing. Methods return
+//! protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Publishes a journey with all options: the expected live version, a note and tests. The client's workspace is
-    /// used.
+    /// Publishes a journey with all options: the expected live version, a note and tests. The
+    /// client's workspace is used.
     ///
     /// # Errors
-    /// The same as [`Client::publish`], and [`Code::Conflict`](crate::Code::Conflict) if a different version is live.
+    /// The same as [`Client::publish`], and [`Code::Conflict`](crate::Code::Conflict) if a
+    /// different version is live.
     pub async fn publish_version(
         &self,
         request: v1::PublishRequest,
@@ -19,10 +20,12 @@ impl Client {
         self.call_patiently(rpc::journeys::Publish, request).await
     }
 
-    /// Runs a test file against a definition, published or not, and returns the result of each step.
+    /// Runs a test file against a definition, published or not, and returns the result of each
+    /// step.
     ///
     /// # Errors
-    /// Fails only if the tests could not be run. Problems in either file are reported in the response.
+    /// Fails only if the tests could not be run. Problems in either file are reported in the
+    /// response.
     pub async fn try_journey(&self, text: &str, tests: &str) -> Result<v1::TryResponse, Error> {
         let request = v1::TryRequest {
             workspace: self.workspace.to_string(),
@@ -35,14 +38,16 @@ impl Client {
     /// Previews what publishing a definition would change, and counts the active executions.
     ///
     /// # Errors
-    /// Fails only if the plan could not be made. Problems in the definition are reported in the response.
+    /// Fails only if the plan could not be made. Problems in the definition are reported in the
+    /// response.
     pub async fn plan_publish(&self, text: &str) -> Result<v1::PlanPublishResponse, Error> {
         let request =
             v1::PlanPublishRequest { workspace: self.workspace.to_string(), text: text.to_owned() };
         self.call_patiently(rpc::journeys::PlanPublish, request).await
     }
 
-    /// Replays recorded signals through a journey's live version and a new definition. The client's workspace is used.
+    /// Replays recorded signals through a journey's live version and a new definition. The client's
+    /// workspace is used.
     ///
     /// # Errors
     /// [`Code::NotFound`](crate::Code::NotFound) if the journey does not exist.
@@ -51,8 +56,8 @@ impl Client {
         self.call_patiently(rpc::journeys::Replay, request).await
     }
 
-    /// Saves a journey's draft. If its current revision is not `expected_revision`, nothing is saved and the response's
-    /// `saved` is false. The client's workspace is used.
+    /// Saves a journey's draft. If its current revision is not `expected_revision`, nothing is
+    /// saved and the response's `saved` is false. The client's workspace is used.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -87,7 +92,8 @@ impl Client {
         Ok(answer.await?.drafts)
     }
 
-    /// Deletes a journey's draft, provided that it has the expected revision. `None` accepts any revision.
+    /// Deletes a journey's draft, provided that it has the expected revision. `None` accepts any
+    /// revision.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.

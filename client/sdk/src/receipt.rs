@@ -141,7 +141,8 @@ pub struct Part {
     pub instance: String,
     /// The run number.
     pub run: u32,
-    /// The signal's effect, or `None` if a newer server returned one that this library does not know.
+    /// The signal's effect, or `None` if a newer server returned one that this library does not
+    /// know.
     pub fate: Option<Fate>,
 }
 
@@ -212,9 +213,9 @@ impl Receipt {
         if self.duplicate { "duplicate" } else { self.first_word() }
     }
 
-    /// Summarises what the signal did when it was first processed. The result is `no_match` or the most significant
-    /// fate among the parts, in the order moved, started, exited, recorded, held, refused, unmatched, ended. It is
-    /// `other` for a fate that this library does not know.
+    /// Summarises what the signal did when it was first processed. The result is `no_match` or the
+    /// most significant fate among the parts, in the order moved, started, exited, recorded, held,
+    /// refused, unmatched, ended. It is `other` for a fate that this library does not know.
     pub fn first_word(&self) -> &'static str {
         if self.no_match {
             return "no_match";
@@ -242,9 +243,9 @@ pub enum Outcome {
     Done(Receipt),
     /// The signal is invalid or not allowed. Nothing was changed, and resending it will fail again.
     Refused(Error),
-    /// The signal was sent, but no response arrived in time, so it may have been processed. Resend it with the same ID,
-    /// which is always safe, or look up its receipt. The client keeps retrying for a minute before it sends the same
-    /// customer's next signal.
+    /// The signal was sent, but no response arrived in time, so it may have been processed. Resend
+    /// it with the same ID, which is always safe, or look up its receipt. The client keeps retrying
+    /// for a minute before it sends the same customer's next signal.
     Unknown(Error),
 }
 

@@ -15,7 +15,8 @@ impl Client {
         self.call_patiently(rpc::retention::Get, request).await
     }
 
-    /// Counts the customers that a retention period of `days` would erase now, in the whole workspace. Nothing is changed.
+    /// Counts the customers that a retention period of `days` would erase now, in the whole
+    /// workspace. Nothing is changed.
     ///
     /// # Errors
     /// A shard is unavailable, or the cluster is below feature level 9.
@@ -39,11 +40,13 @@ impl Client {
         }
     }
 
-    /// Sets the retention period for inactive customers, or removes it if `days` is 0. To set the first period, shorten it or
-    /// resume it after a restore, pass the `confirmation` from [`Client::preview_retention`].
+    /// Sets the retention period for inactive customers, or removes it if `days` is 0. To set the
+    /// first period, shorten it or resume it after a restore, pass the `confirmation` from
+    /// [`Client::preview_retention`].
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the confirmation is missing, for another period or more than a day old.
+    /// [`crate::Code::Conflict`] if the confirmation is missing, for another period or more than a
+    /// day old.
     pub async fn set_retention(
         &self,
         days: u32,
@@ -69,7 +72,8 @@ impl Client {
         self.call_patiently(rpc::retention::GetHistory, request).await
     }
 
-    /// Counts the history that a retention period of `days` would delete now, in the whole workspace. Nothing is changed.
+    /// Counts the history that a retention period of `days` would delete now, in the whole
+    /// workspace. Nothing is changed.
     ///
     /// # Errors
     /// A shard is unavailable, or the cluster is below feature level 10.
@@ -91,8 +95,9 @@ impl Client {
         }
     }
 
-    /// Sets the retention period for history, or removes it if `days` is 0. To set the first period, shorten it or resume it
-    /// after a restore, pass the `confirmation` from [`Client::preview_history_retention`].
+    /// Sets the retention period for history, or removes it if `days` is 0. To set the first
+    /// period, shorten it or resume it after a restore, pass the `confirmation` from
+    /// [`Client::preview_history_retention`].
     ///
     /// # Errors
     /// As for [`Client::set_retention`].

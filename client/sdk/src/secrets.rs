@@ -15,7 +15,8 @@ pub enum SecretScope {
 }
 
 impl Client {
-    /// Creates a key for stored secrets in a single node's data directory, and returns its path. Backups omit the key.
+    /// Creates a key for stored secrets in a single node's data directory, and returns its path.
+    /// Backups omit the key.
     ///
     /// # Errors
     /// The cluster has several nodes, or the configuration names a key.
@@ -42,8 +43,8 @@ impl Client {
         }
     }
 
-    /// Creates a secret or replaces its value. Refer to it as `secret:NAME` in any setting that takes the path of a secret
-    /// file.
+    /// Creates a secret or replaces its value. Refer to it as `secret:NAME` in any setting that
+    /// takes the path of a secret file.
     ///
     /// # Errors
     /// Fails if the nodes have no encryption key, or different ones.
@@ -102,7 +103,8 @@ impl Client {
         Ok(response?.removed)
     }
 
-    /// Re-encrypts the secrets of all workspaces with the first of the encryption keys that the nodes are configured with.
+    /// Re-encrypts the secrets of all workspaces with the first of the encryption keys that the
+    /// nodes are configured with.
     ///
     /// # Errors
     /// Fails unless every node confirms that it has that key.

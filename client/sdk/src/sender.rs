@@ -1,5 +1,5 @@
-//! Sends signals over one stream per node. A single queue preserves each customer's order, whichever node receives
-//! their signals.
+//! Sends signals over one stream per node. A single queue preserves each customer's order,
+//! whichever node receives their signals.
 
 mod lanes;
 mod links;
@@ -17,7 +17,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// The maximum size of a response. One response can hold the receipts for all signals in flight on a stream.
+/// The maximum size of a response. One response can hold the receipts for all signals in flight on
+/// a stream.
 pub(crate) const DECODE_MAX: usize = sojourn_proto::rpc::RESPONSE_BYTES;
 
 /// How often to check for waiting callers after all clients have been dropped.
@@ -117,8 +118,8 @@ fn addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
     owning
 }
 
-/// Once a link to an owner is open, closes the links to removed nodes, nodes without shards, and seeds that are aliases of
-/// another node. A link stays open while it has signals in flight.
+/// Once a link to an owner is open, closes the links to removed nodes, nodes without shards, and
+/// seeds that are aliases of another node. A link stays open while it has signals in flight.
 fn let_go(nodes: &Nodes, view: &View, links: &mut Links, queue: &SignalQueue) {
     let owning = view.owning();
     let straight = links.open().values().any(|a| owning.contains(a));

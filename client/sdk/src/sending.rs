@@ -37,8 +37,8 @@ impl Client {
         }
     }
 
-    /// Pauses outgoing messages. Once this returns, no new delivery attempt starts, except possibly on the shards in the
-    /// response's `unconfirmed_shards`.
+    /// Pauses outgoing messages. Once this returns, no new delivery attempt starts, except possibly
+    /// on the shards in the response's `unconfirmed_shards`.
     ///
     /// # Errors
     /// The workspace does not exist, or the cluster has not reached feature level 9.
@@ -89,7 +89,8 @@ impl Client {
         }
     }
 
-    /// Holds a restored cluster's timers and messages. Call this before [`Client::cluster_begin_restored`].
+    /// Holds a restored cluster's timers and messages. Call this before
+    /// [`Client::cluster_begin_restored`].
     ///
     /// # Errors
     /// The cluster is not suspended, or has not reached feature level 10.
@@ -109,8 +110,8 @@ impl Client {
         ))
     }
 
-    /// Ends the hold set by [`Client::cluster_hold`], and returns whether there was one. Pauses that were set separately stay
-    /// in force.
+    /// Ends the hold set by [`Client::cluster_hold`], and returns whether there was one. Pauses
+    /// that were set separately stay in force.
     ///
     /// # Errors
     /// The waiting messages are being discarded.
@@ -126,8 +127,9 @@ impl Client {
         Ok(is_held)
     }
 
-    /// Starts discarding the messages that a pause is holding back, or only those of one journey in a paused workspace. The
-    /// pause stays in place, and [`Client::sending_status`] reports when the discard has finished.
+    /// Starts discarding the messages that a pause is holding back, or only those of one journey in
+    /// a paused workspace. The pause stays in place, and [`Client::sending_status`] reports when
+    /// the discard has finished.
     ///
     /// # Errors
     /// The pause has changed since it was read, or a shard is unavailable.

@@ -1,4 +1,5 @@
-//! The signal builder. It checks only a signal's shape; the server enforces the limits and reports each invalid field.
+//! The signal builder. It checks only a signal's shape; the server enforces the limits and reports
+//! each invalid field.
 
 use crate::error::{Code, Error};
 use bytes::Bytes;
@@ -53,7 +54,8 @@ impl std::str::FromStr for Identifier {
 
 /// A business event from an application.
 ///
-/// A signal gets its ID when it is created. Sending it again changes nothing and returns the original receipt.
+/// A signal gets its ID when it is created. Sending it again changes nothing and returns the
+/// original receipt.
 ///
 /// ```
 /// use sojourn_sdk::Signal;
@@ -71,8 +73,8 @@ pub struct Signal {
 }
 
 impl Signal {
-    /// Creates a signal of this type (1 to 128 bytes of `[A-Za-z0-9_.-]`), with a new UUIDv7 as its ID and
-    /// `sojourn-client` as its source.
+    /// Creates a signal of this type (1 to 128 bytes of `[A-Za-z0-9_.-]`), with a new UUIDv7 as its
+    /// ID and `sojourn-client` as its source.
     pub fn new(kind: impl Into<String>) -> Signal {
         Signal::with_id(kind, uuid::Uuid::now_v7().to_string())
     }
@@ -89,7 +91,8 @@ impl Signal {
         }
     }
 
-    /// Sets the ID (1 to 128 bytes), which must never be reused for another signal from the same source.
+    /// Sets the ID (1 to 128 bytes), which must never be reused for another signal from the same
+    /// source.
     pub fn id(mut self, id: impl Into<String>) -> Signal {
         self.wire.id = id.into();
         self
@@ -129,7 +132,8 @@ impl Signal {
         self
     }
 
-    /// Sets attributes to merge into the customer's record: a JSON object of at most 64 keys and 8 KiB.
+    /// Sets attributes to merge into the customer's record: a JSON object of at most 64 keys and 8
+    /// KiB.
     ///
     /// # Errors
     /// The same as [`Signal::data`].
@@ -138,8 +142,9 @@ impl Signal {
         Ok(self)
     }
 
-    /// Tells the server to refuse the signal if its customer was erased at or after `time`. Pass the time at which you read the
-    /// customer's identifier, so that the signal cannot recreate someone who has been erased since.
+    /// Tells the server to refuse the signal if its customer was erased at or after `time`. Pass
+    /// the time at which you read the customer's identifier, so that the signal cannot recreate
+    /// someone who has been erased since.
     pub fn unless_erased_since(mut self, time: Timestamp) -> Signal {
         self.wire.unless_erased_since = Some(time.as_microsecond());
         self

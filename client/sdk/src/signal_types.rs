@@ -5,8 +5,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Lists the signal types and fields that have been received. With a `kind`, returns only that type and includes an
-    /// example of its data.
+    /// Lists the signal types and fields that have been received. With a `kind`, returns only that
+    /// type and includes an example of its data.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -21,8 +21,8 @@ impl Client {
         self.call(rpc::signalcatalogue::ListTypes, request).await
     }
 
-    /// Returns the latest signals with their receipts. To follow new ones, call it again with the response's cursor. The
-    /// request's workspace is replaced by the client's.
+    /// Returns the latest signals with their receipts. To follow new ones, call it again with the
+    /// response's cursor. The request's workspace is replaced by the client's.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the limit is above 200.

@@ -6,7 +6,8 @@ use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Adds up to 1,000 entries to the suppression list. Invalid addresses are reported in the response.
+    /// Adds up to 1,000 entries to the suppression list. Invalid addresses are reported in the
+    /// response.
     ///
     /// # Errors
     /// The list is full, or the cluster has not reached feature level 8.
@@ -23,11 +24,13 @@ impl Client {
         self.call_patiently(rpc::suppressions::Add, request).await
     }
 
-    /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list. With only the permission `signals.send`,
-    /// all are listed as opt-outs. A node that runs 0.3.0 or earlier requires `executions.act`.
+    /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list. With only the
+    /// permission `signals.send`, all are listed as opt-outs. A node that runs 0.3.0 or earlier
+    /// requires `executions.act`.
     ///
     /// # Errors
-    /// An entry is of another kind or has a topic, note or hashed address, or the cluster has not reached feature level 8.
+    /// An entry is of another kind or has a topic, note or hashed address, or the cluster has not
+    /// reached feature level 8.
     pub async fn add_opt_outs(
         &self,
         suppressions: Vec<v1::Suppression>,
@@ -48,7 +51,8 @@ impl Client {
         }
     }
 
-    /// Removes an address's entry for one reason, or all of its entries. Returns how many were removed.
+    /// Removes an address's entry for one reason, or all of its entries. Returns how many were
+    /// removed.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the address is not valid.
@@ -92,7 +96,8 @@ impl Client {
             not_after: None,
             topic: topic.to_owned(),
         };
-        // Fail first if the server does not support topics. It would ignore `topic` and remove the full opt-out.
+        // Fail first if the server does not support topics. It would ignore `topic` and remove the
+        // full opt-out.
         self.workspace_topics().await?;
         let answer = self.call_patiently(rpc::suppressions::Remove, request);
         Ok(answer.await?.removed)
@@ -122,10 +127,12 @@ impl Client {
         Ok(self.call(rpc::suppressions::GetTopics, request).await?.topics)
     }
 
-    /// Subscribes a customer to topics (`true`) or unsubscribes them, and returns all of their topics.
+    /// Subscribes a customer to topics (`true`) or unsubscribes them, and returns all of their
+    /// topics.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] if the contact policy lacks one of the topics. Repeating the call is safe.
+    /// [`crate::Code::Invalid`] if the contact policy lacks one of the topics. Repeating the call
+    /// is safe.
     pub async fn set_topics(
         &self,
         customer: &Identifier,
@@ -163,7 +170,8 @@ impl Client {
         self.call(rpc::suppressions::List, request).await
     }
 
-    /// Unsubscribes a customer, or records their explicit consent. Returns the entries that now block their email addresses.
+    /// Unsubscribes a customer, or records their explicit consent. Returns the entries that now
+    /// block their email addresses.
     ///
     /// # Errors
     /// No server responds. Repeating the call is safe.

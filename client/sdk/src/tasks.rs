@@ -6,8 +6,8 @@ use crate::executions::Command;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Lists open tasks, earliest due first. A `limit` of 0 means 100. `queue` and `claimed_by` filter the list unless
-    /// they are empty.
+    /// Lists open tasks, earliest due first. A `limit` of 0 means 100. `queue` and `claimed_by`
+    /// filter the list unless they are empty.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -47,11 +47,13 @@ impl Client {
         self.call_patiently(rpc::tasks::Claim, request).await
     }
 
-    /// Completes a task with a result, or marks it as failed with a reason. If the task is awaited, the journey
-    /// receives the result as `action.NAME.result`, and the command's reason as `action.NAME.notes`.
+    /// Completes a task with a result, or marks it as failed with a reason. If the task is awaited,
+    /// the journey receives the result as `action.NAME.result`, and the command's reason as
+    /// `action.NAME.notes`.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the task is no longer open, or the result is not one of its outcomes.
+    /// [`crate::Code::Conflict`] if the task is no longer open, or the result is not one of its
+    /// outcomes.
     pub async fn complete_task(
         &self,
         id: &str,
@@ -70,7 +72,8 @@ impl Client {
         self.call_patiently(rpc::tasks::Complete, request).await
     }
 
-    /// Previews the effect of [`Client::complete_task`] on the customer's journey, without changing anything.
+    /// Previews the effect of [`Client::complete_task`] on the customer's journey, without changing
+    /// anything.
     ///
     /// # Errors
     /// As [`Client::complete_task`].

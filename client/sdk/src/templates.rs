@@ -5,10 +5,11 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Creates or replaces a template: a `Subject: …` line, an empty line, and Markdown or HTML with Liquid. If
-    /// its current revision is not `expected_revision` (0 for a new template), nothing is saved and the response's
-    /// `saved` is false. A text without a subject that contains `{{ content }}` is saved as a layout. A name such as
-    /// `welcome.de` is a language variant of `welcome`.
+    /// Creates or replaces a template: a `Subject: …` line, an empty line, and Markdown or HTML
+    /// with Liquid. If its current revision is not `expected_revision` (0 for a new template),
+    /// nothing is saved and the response's `saved` is false. A text without a subject that contains
+    /// `{{ content }}` is saved as a layout. A name such as `welcome.de` is a language variant of
+    /// `welcome`.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the template is invalid.
@@ -29,7 +30,8 @@ impl Client {
         self.call_patiently(rpc::templates::Put, request).await
     }
 
-    /// Lists templates and layouts, sorted by name, without their text and with the journeys that use them.
+    /// Lists templates and layouts, sorted by name, without their text and with the journeys that
+    /// use them.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -113,8 +115,9 @@ impl Client {
     /// Deletes a template and its history. Returns false if it did not exist.
     ///
     /// # Errors
-    /// Fails if a journey, a waiting email or another template uses it, or if it has language variants. It also fails if the
-    /// search for waiting emails does not finish in time; a large workspace may need [`Client::with_deadline`].
+    /// Fails if a journey, a waiting email or another template uses it, or if it has language
+    /// variants. It also fails if the search for waiting emails does not finish in time; a large
+    /// workspace may need [`Client::with_deadline`].
     pub async fn delete_template(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteTemplateRequest {
             workspace: self.workspace.to_string(),
@@ -125,8 +128,8 @@ impl Client {
         Ok(answer.await?.deleted)
     }
 
-    /// Renders a template with the code that sends it. Check `error` in the response: if it is not empty, sending would fail.
-    /// The request's `workspace` is replaced by this client's.
+    /// Renders a template with the code that sends it. Check `error` in the response: if it is not
+    /// empty, sending would fail. The request's `workspace` is replaced by this client's.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the template, customer or execution does not exist.
@@ -138,11 +141,12 @@ impl Client {
         self.call(rpc::templates::Preview, preview).await
     }
 
-    /// Sends a preview to one address. It is not tracked, creates no signals and does not count towards caps.
+    /// Sends a preview to one address. It is not tracked, creates no signals and does not count
+    /// towards caps.
     ///
     /// # Errors
-    /// As [`Client::preview_template`]; or the server has no relay, the template cannot be rendered, or the relay did not
-    /// accept the message.
+    /// As [`Client::preview_template`]; or the server has no relay, the template cannot be
+    /// rendered, or the relay did not accept the message.
     pub async fn send_test_email(
         &self,
         mut preview: v1::PreviewTemplateRequest,
@@ -153,8 +157,9 @@ impl Client {
         self.call_once(rpc::templates::SendTest, request).await
     }
 
-    /// Lists the emails that `sojourn dev` and `sojourn demo` capture when there is no relay, newest first and without bodies.
-    /// Only messages whose recipient contains `to` are listed. A `limit` of 0 means 100.
+    /// Lists the emails that `sojourn dev` and `sojourn demo` capture when there is no relay,
+    /// newest first and without bodies. Only messages whose recipient contains `to` are listed. A
+    /// `limit` of 0 means 100.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -178,8 +183,8 @@ impl Client {
         Ok(answer.await?.message.unwrap_or_default())
     }
 
-    /// Sets the frequency caps and quiet hours for all journeys, as YAML with `caps` and `quiet`. An empty text removes
-    /// the policy.
+    /// Sets the frequency caps and quiet hours for all journeys, as YAML with `caps` and `quiet`.
+    /// An empty text removes the policy.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the policy is invalid.
@@ -192,7 +197,8 @@ impl Client {
         Ok(saved.policy)
     }
 
-    /// As [`Client::put_contact_policy`], and also returns warnings about channel names that limit nothing.
+    /// As [`Client::put_contact_policy`], and also returns warnings about channel names that limit
+    /// nothing.
     ///
     /// # Errors
     /// As [`Client::put_contact_policy`].

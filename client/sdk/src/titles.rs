@@ -15,8 +15,9 @@ impl Client {
         Ok(answer.await?.titles)
     }
 
-    /// Sets the titles of signal types, such as `("Create_Fine", "Create Fine")`, and returns how many changed. An
-    /// empty title removes the type's title. With `only_new`, existing titles are kept.
+    /// Sets the titles of signal types, such as `("Create_Fine", "Create Fine")`, and returns how
+    /// many changed. An empty title removes the type's title. With `only_new`, existing titles are
+    /// kept.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if a type or title is invalid.

@@ -1,7 +1,7 @@
 //! Explains TOML syntax errors that are caused by invisible characters.
 
-/// If a no-break space caused the syntax error, returns a message with its position. Text copied from a web page often contains
-/// such spaces.
+/// If a no-break space caused the syntax error, returns a message with its position. Text copied
+/// from a web page often contains such spaces.
 pub fn no_break_space(text: &str, error: &toml::de::Error) -> Option<String> {
     let is_valid = |text: &str| text.parse::<toml::Table>().is_ok();
     if is_valid(text) || !is_valid(&text.replace('\u{a0}', " ")) {

@@ -1,5 +1,5 @@
-//! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It is only a hint: any
-//! node forwards a request to the owner, so a stale view costs one extra hop.
+//! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It
+//! is only a hint: any node forwards a request to the owner, so a stale view costs one extra hop.
 
 use crate::error::{Code, Error};
 use crate::nodes::{Address, Nodes, address};
@@ -17,12 +17,14 @@ use tokio::sync::watch;
 
 /// How long to wait for a node's first topology before trying another node.
 const FIRST: Duration = Duration::from_secs(5);
-/// The retry delay after a node reports that it does not support topology watches, or rejects the credentials.
+/// The retry delay after a node reports that it does not support topology watches, or rejects the
+/// credentials.
 const LATER: Duration = Duration::from_secs(30);
 /// The initial delay before rechecking an unreachable advertised address. It doubles up to 32 s.
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
 
-/// The hash that selects a customer's shard; `None` for an invalid identifier, which any node will refuse.
+/// The hash that selects a customer's shard; `None` for an invalid identifier, which any node will
+/// refuse.
 #[doc(hidden)]
 pub fn place(workspace: &str, name: &str, value: &str) -> Option<u64> {
     let workspace = if workspace.is_empty() { "default" } else { workspace };
@@ -96,8 +98,8 @@ impl View {
     }
 }
 
-/// Keeps `view` current by following one node's topology stream, and switches to another node when that stream ends. Returns
-/// once the client and all its clones have been dropped.
+/// Keeps `view` current by following one node's topology stream, and switches to another node when
+/// that stream ends. Returns once the client and all its clones have been dropped.
 pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
     let Some(reach) = nodes.upgrade().map(|nodes| nodes.transport().reach) else {
         return;
@@ -115,7 +117,8 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
     let mut failures = 0_u32;
     let mut avoid: Vec<Address> = Vec::new();
     loop {
-        // Hold no strong reference while waiting, so that this task does not keep the connections alive.
+        // Hold no strong reference while waiting, so that this task does not keep the connections
+        // alive.
         let Some((address, channel)) = watcher.nodes.upgrade().map(|n| n.ask(None, &avoid)) else {
             return;
         };
@@ -163,9 +166,9 @@ impl Ended {
 type Named = (u64, Address);
 type Check = Pin<Box<dyn Future<Output = (Named, Option<Channel>)> + Send>>;
 
-/// Tracks the topology, and publishes an advertised address only after the expected node of the expected cluster has responded
-/// there. The address may be unreachable or lead elsewhere: for a client behind a tunnel, an advertised `127.0.0.1` is the
-/// client's own machine.
+/// Tracks the topology, and publishes an advertised address only after the expected node of the
+/// expected cluster has responded there. The address may be unreachable or lead elsewhere: for a
+/// client behind a tunnel, an advertised `127.0.0.1` is the client's own machine.
 struct Watcher {
     nodes: Weak<Nodes>,
     reach: Reach,

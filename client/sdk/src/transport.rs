@@ -1,4 +1,5 @@
-//! Opens connections to `http://`, `https://` and `unix:` addresses, and adds the client's token to their calls.
+//! Opens connections to `http://`, `https://` and `unix:` addresses, and adds the client's token to
+//! their calls.
 
 pub(crate) mod socket;
 mod tls;
@@ -23,8 +24,8 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Endpoint, Uri};
 use tonic::{Request, Status};
 
-/// An active but silent connection is pinged this often, which is the most that servers and proxies allow by default
-/// (gRFC A8). [`crate::presence`] notices sooner while a response is outstanding.
+/// An active but silent connection is pinged this often, which is the most that servers and proxies
+/// allow by default (gRFC A8). [`crate::presence`] notices sooner while a response is outstanding.
 const KEEP_ALIVE: Duration = Duration::from_secs(310);
 /// How long the response to a ping may take.
 const KEEP_ALIVE_WITHIN: Duration = Duration::from_secs(20);
@@ -113,8 +114,8 @@ pub(crate) enum Reach {
     AsAdvertised,
     /// Only with TLS, because the caller asked for `https://`.
     Tls,
-    /// Only through the node behind the admin socket, which forwards every request. The socket is what authenticates the
-    /// caller, so direct connections to other nodes are not used.
+    /// Only through the node behind the admin socket, which forwards every request. The socket is
+    /// what authenticates the caller, so direct connections to other nodes are not used.
     Socket,
 }
 
@@ -129,7 +130,8 @@ pub struct Transport {
 }
 
 impl Transport {
-    /// Completes the settings from the environment, and checks that they can be used with these servers.
+    /// Completes the settings from the environment, and checks that they can be used with these
+    /// servers.
     pub(crate) fn new(
         servers: &[String],
         token: &TokenSetting,
@@ -184,7 +186,8 @@ impl Transport {
         Ok(())
     }
 
-    /// Returns whether a call that failed with this error may succeed with the token file's next token.
+    /// Returns whether a call that failed with this error may succeed with the token file's next
+    /// token.
     pub(crate) fn may_recover(&self, error: &Error) -> bool {
         error.is_unauthenticated() && self.token.as_ref().is_some_and(|token| token.may_change())
     }
@@ -217,7 +220,8 @@ impl Transport {
 
     /// Returns a connection that opens on its first use, and again after it breaks.
     pub(crate) fn connect_lazy(&self, server: &str, within: Duration) -> Channel {
-        // Parsing cannot fail, because all addresses have been validated. The fallback only avoids a panic.
+        // Parsing cannot fail, because all addresses have been validated. The fallback only avoids
+        // a panic.
         let target = Target::parse(server).unwrap_or_else(|_| Target::Socket(PathBuf::new()));
         let endpoint = endpoint(&target, within);
         let channel = match self.connector(&target) {

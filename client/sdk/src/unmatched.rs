@@ -18,10 +18,11 @@ pub struct UnmatchedFilter {
 }
 
 impl Client {
-    /// Returns a page of the signals from the last 30 days that reached an active execution but did not move it, newest
-    /// first within each shard. `token` is the previous page's `next_page_token`, or empty for the first page. Only the
-    /// last page has no token; a short page is not necessarily the last. The first page also has a sample of the newest
-    /// `no_match` signals, which are counted but not recorded.
+    /// Returns a page of the signals from the last 30 days that reached an active execution but did
+    /// not move it, newest first within each shard. `token` is the previous page's
+    /// `next_page_token`, or empty for the first page. Only the last page has no token; a short
+    /// page is not necessarily the last. The first page also has a sample of the newest `no_match`
+    /// signals, which are counted but not recorded.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the token belongs to a different filter.
@@ -46,8 +47,8 @@ impl Client {
         self.unmatched(filter, token, false).await
     }
 
-    /// Like [`Client::unmatched_page`], but returns only signals that had no effect on any of the customer's executions
-    /// and whose type appears in a live journey.
+    /// Like [`Client::unmatched_page`], but returns only signals that had no effect on any of the
+    /// customer's executions and whose type appears in a live journey.
     ///
     /// # Errors
     /// The same as [`Client::unmatched_page`].

@@ -58,13 +58,15 @@ impl UpgradeReport {
     }
 }
 
-/// The highest level that a node supports. Level 7 servers report it only as the suffix of their version.
+/// The highest level that a node supports. Level 7 servers report it only as the suffix of their
+/// version.
 fn supported_level(node: &v1::NodeStatus) -> u32 {
     let suffix = node.program.rsplit_once('+').and_then(|(_, level)| level.parse().ok());
     node.max_feature_level.max(suffix.unwrap_or(0))
 }
 
-/// Returns a cluster's feature level. If the server is too old to report one, it is derived from the nodes' versions.
+/// Returns a cluster's feature level. If the server is too old to report one, it is derived from
+/// the nodes' versions.
 pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
     if status.feature_level > 0 {
         return status.feature_level;
@@ -188,8 +190,9 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
 }
 
 impl Client {
-    /// Checks that the cluster is healthy enough to restart its nodes one by one, and reports how far an upgrade has got.
-    /// Changes nothing, and also works with servers of the previous release.
+    /// Checks that the cluster is healthy enough to restart its nodes one by one, and reports how
+    /// far an upgrade has got. Changes nothing, and also works with servers of the previous
+    /// release.
     ///
     /// # Errors
     /// Only when the checks cannot be run; a failed check is part of the report.
@@ -202,12 +205,12 @@ impl Client {
         Ok(report(&status, verified.as_ref()))
     }
 
-    /// Raises the cluster's feature level to the one that its nodes support. This cannot be undone: earlier releases refuse
-    /// the data folders afterwards. Calling it again changes nothing.
+    /// Raises the cluster's feature level to the one that its nodes support. This cannot be undone:
+    /// earlier releases refuse the data folders afterwards. Calling it again changes nothing.
     ///
     /// # Errors
-    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version; [`Code::Unsupported`] if that is the node
-    /// which received the call.
+    /// [`Code::Conflict`] while a node is unreachable or runs an earlier version;
+    /// [`Code::Unsupported`] if that is the node which received the call.
     pub async fn cluster_finish_upgrade(
         &self,
         actor: &str,

@@ -5,8 +5,9 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Saves a console address, such as `/paths#view=flow`, under a name. If the view's current revision is not
-    /// `expected_revision` (0 for a new view), nothing is saved and the response's `saved` is false.
+    /// Saves a console address, such as `/paths#view=flow`, under a name. If the view's current
+    /// revision is not `expected_revision` (0 for a new view), nothing is saved and the response's
+    /// `saved` is false.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the address is not that of a console page.

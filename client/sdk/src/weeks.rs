@@ -5,8 +5,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Counts entries, exits, conversions and deadlines by calendar week. The request's workspace is ignored in favour of
-    /// the client's.
+    /// Counts entries, exits, conversions and deadlines by calendar week. The request's workspace
+    /// is ignored in favour of the client's.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the time zone is unknown or there are too many weeks.

@@ -55,8 +55,8 @@ impl Worker {
         self
     }
 
-    /// Sets how long to wait before reassigning a call if this worker dies. The default is 30 seconds. A running worker
-    /// renews the lease of a call that takes longer.
+    /// Sets how long to wait before reassigning a call if this worker dies. The default is 30
+    /// seconds. A running worker renews the lease of a call that takes longer.
     #[must_use]
     pub fn lease(mut self, lease: Duration) -> Worker {
         self.lease = lease.max(Duration::from_secs(1));
@@ -70,12 +70,13 @@ impl Worker {
         self
     }
 
-    /// Handles calls until the server rejects the worker's request or credentials. `work` returns a JSON result of at most
-    /// 4 KiB for the journey, or an error, which retries the call after a delay. A call can be delivered twice, so use
-    /// [`v1::Call::key`] to detect repeats.
+    /// Handles calls until the server rejects the worker's request or credentials. `work` returns a
+    /// JSON result of at most 4 KiB for the journey, or an error, which retries the call after a
+    /// delay. A call can be delivered twice, so use [`v1::Call::key`] to detect repeats.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if there are no names or too many, or [`Code::Denied`] if the worker may not take calls.
+    /// [`Code::Invalid`] if there are no names or too many, or [`Code::Denied`] if the worker may
+    /// not take calls.
     pub async fn run<F, W>(self, work: F) -> Result<(), Error>
     where
         F: Fn(v1::Call) -> W,
@@ -87,7 +88,8 @@ impl Worker {
                 running.join_next().await;
             }
             while running.try_join_next().is_some() {}
-            // Never cancel a poll to ask for more: calls in the dropped response would wait until their leases expire.
+            // Never cancel a poll to ask for more: calls in the dropped response would wait until
+            // their leases expire.
             match self.take(self.capacity - running.len()).await {
                 Ok(calls) => {
                     for call in calls {

@@ -96,10 +96,12 @@ impl Client {
         self.call_patiently(rpc::workspaces::Delete, request).await
     }
 
-    /// Runs requests against a private copy of a workspace's definitions, and returns the result of each. Nothing is saved.
+    /// Runs requests against a private copy of a workspace's definitions, and returns the result of
+    /// each. Nothing is saved.
     ///
     /// # Errors
-    /// [`crate::Code::Unsupported`] if the server runs an earlier release. A step's own error is part of its result.
+    /// [`crate::Code::Unsupported`] if the server runs an earlier release. A step's own error is
+    /// part of its result.
     pub async fn rehearse(
         &self,
         name: &str,
@@ -110,7 +112,8 @@ impl Client {
         Ok(response.await?.results)
     }
 
-    /// Lists what `sojourn apply` last saved in this workspace, and who last changed each definition.
+    /// Lists what `sojourn apply` last saved in this workspace, and who last changed each
+    /// definition.
     ///
     /// # Errors
     /// The cluster's feature level is below 10.
@@ -119,8 +122,8 @@ impl Client {
         self.call_patiently(rpc::workspaces::ListApplied, request).await
     }
 
-    /// Records the fingerprints of the definitions that `sojourn apply` saved, so that it can detect later edits made
-    /// elsewhere. An empty fingerprint removes the record.
+    /// Records the fingerprints of the definitions that `sojourn apply` saved, so that it can
+    /// detect later edits made elsewhere. An empty fingerprint removes the record.
     ///
     /// # Errors
     /// As [`Client::applied`].

@@ -1,4 +1,5 @@
-//! Tests importing and simulating realistic files: rows out of order, rows without IDs, and error reports.
+//! Tests importing and simulating realistic files: rows out of order, rows without IDs, and error
+//! reports.
 
 use super::{Folder, json, run};
 use crate::world::{Server, World};
@@ -76,7 +77,8 @@ async fn a_row_without_an_id_counts_once_for_each_time_that_it_happened() {
     let world = World::faultless();
     let server = Server::start(&world);
     let row = |day: u32| format!("2026-03-{day:02},c1,stamp.given\n");
-    // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds only one.
+    // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds
+    // only one.
     let monday = folder.file("monday.csv", format!("time,card,what\n{0}{0}", row(2)));
     let tuesday = folder.file("tuesday.csv", format!("time,card,what\n{}{1}{1}", row(3), row(2)));
     for file in [&monday, &tuesday] {

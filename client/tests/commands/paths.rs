@@ -9,7 +9,8 @@ use sojourn_client::cli::Exit;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-/// Finds the public event logs and their expected reports, under `SOJOURN_SHARED` or next to the repository.
+/// Finds the public event logs and their expected reports, under `SOJOURN_SHARED` or next to the
+/// repository.
 fn public() -> Option<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
     let shared = std::env::var_os("SOJOURN_SHARED").map_or(root, PathBuf::from);
@@ -94,8 +95,8 @@ async fn reports_on_public_logs_in_xes_are_as_expected() {
     check("receipt", "receipt.xes.gz").await;
 }
 
-/// A spreadsheet export with a title row, semicolons, capitalised headings, separate date and time columns, and a row without a
-/// case ID.
+/// A spreadsheet export with a title row, semicolons, capitalised headings, separate date and time
+/// columns, and a row without a case ID.
 const SAVED: &str = "Orders of March;;;\n\
                      Order;Day;Clock;Step\n\
                      7;05.03.2026;09:00;placed\n\
@@ -255,7 +256,8 @@ async fn a_draft_waits_in_every_unit_that_journeys_have() {
     }
 }
 
-/// Builds a log of 100 customers. Half of them get a phone call, and those pay more often but later.
+/// Builds a log of 100 customers. Half of them get a phone call, and those pay more often but
+/// later.
 fn called() -> String {
     let mut log = "case:concept:name,concept:name,time:timestamp\n".to_owned();
     for customer in 0..100 {

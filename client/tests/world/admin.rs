@@ -1,4 +1,5 @@
-//! The part of the mock `Cluster` service that the CLI uses. It returns scripted responses and records the requests.
+//! The part of the mock `Cluster` service that the CLI uses. It returns scripted responses and
+//! records the requests.
 
 use super::World;
 use sojourn_client::wire as v1;

@@ -1,5 +1,5 @@
-//! A mock cluster: shard ownership, and how a node handles requests for shards that it does not own. All nodes share one
-//! [`World`], as if replication were instant.
+//! A mock cluster: shard ownership, and how a node handles requests for shards that it does not
+//! own. All nodes share one [`World`], as if replication were instant.
 
 use super::{Fault, Server, State, World};
 use sojourn_client::wire::{self as v1, cluster_server};
@@ -19,7 +19,8 @@ pub struct Topology {
     pub addresses: BTreeMap<u64, String>,
     /// Whether nodes forward requests for other nodes' shards, instead of redirecting the client.
     pub forwards: bool,
-    /// The number of requests that each node received for its own shards (`straight`) and for other shards (`astray`).
+    /// The number of requests that each node received for its own shards (`straight`) and for other
+    /// shards (`astray`).
     pub straight: BTreeMap<u64, u64>,
     pub astray: BTreeMap<u64, u64>,
     /// The nodes that accept requests but never respond.
@@ -54,7 +55,8 @@ impl Topology {
 }
 
 impl State {
-    /// Counts a request for this customer, and decides whether `node` handles, ignores or redirects it.
+    /// Counts a request for this customer, and decides whether `node` handles, ignores or redirects
+    /// it.
     pub fn handling_of(
         &mut self,
         node: u64,
@@ -149,7 +151,8 @@ impl World {
         topology.straight.values().chain(topology.astray.values()).sum()
     }
 
-    /// Returns and resets the counts of requests that did and did not go directly to their shard's owner.
+    /// Returns and resets the counts of requests that did and did not go directly to their shard's
+    /// owner.
     pub fn ways(&self) -> (u64, u64) {
         let topology = &mut self.state().topology;
         let straight = std::mem::take(&mut topology.straight);

@@ -1,4 +1,5 @@
-//! A mock `Executions` service with only the methods that the tests need, such as looking up a receipt.
+//! A mock `Executions` service with only the methods that the tests need, such as looking up a
+//! receipt.
 
 use super::cluster::{Handling, Node};
 use sojourn_client::wire::{self as v1, executions_server};

@@ -25,15 +25,15 @@ pub(crate) struct Pin {
 }
 
 impl Pins {
-    /// Reserves the number of a new generation. The numbers of unfinished generations are never reused, even after their
-    /// chunks are removed, because a crash can bring those chunks back.
+    /// Reserves the number of a new generation. The numbers of unfinished generations are never
+    /// reused, even after their chunks are removed, because a crash can bring those chunks back.
     pub(crate) fn reserve(
         &self,
         store: &dyn CheckpointStore,
         group: GroupId,
     ) -> Result<(u64, Pin), StoreFault> {
-        // The store may be waiting for a sync, and async code takes `held`. If this result is out of
-        // date by the time of the lock, `last` covers the generations that were added.
+        // The store may be waiting for a sync, and async code takes `held`. If this result is out
+        // of date by the time of the lock, `last` covers the generations that were added.
         let stored = store.generations(group)?.last().copied().unwrap_or(0);
 
         let mut held = self.held.lock();

@@ -1,6 +1,7 @@
 //! Stores a checkpoint from another node, chunk by chunk.
 //!
-//! Each chunk is verified on arrival. The chunks have no effect until the caller writes the manifest.
+//! Each chunk is verified on arrival. The chunks have no effect until the caller writes the
+//! manifest.
 
 use super::{BATCH_CHUNKS, CheckpointStore, MAX_CHUNK, Pin, Pins, unpack};
 use crate::error::CheckpointError;
@@ -62,7 +63,8 @@ impl IncomingCheckpoint {
         Ok(())
     }
 
-    /// Verifies the chunk count and checksum, flushes the chunks, and returns their manifest. Blocks.
+    /// Verifies the chunk count and checksum, flushes the chunks, and returns their manifest.
+    /// Blocks.
     pub(crate) fn end(
         self,
         cover: Cover,

@@ -1,7 +1,8 @@
 //! The checkpoint store on sled.
 //!
-//! It uses only sequential keys and packed values, because one key per execution takes a hundred times the memory. It
-//! flushes only on request. Every call is guarded, because sled panics on some kinds of damage.
+//! It uses only sequential keys and packed values, because one key per execution takes a hundred
+//! times the memory. It flushes only on request. Every call is guarded, because sled panics on some
+//! kinds of damage.
 
 pub(crate) mod inspect;
 mod rewrite;
@@ -27,13 +28,15 @@ pub struct SetAside {
     pub why: String,
 }
 
-/// Writes are rejected when less space than this is free. Once sled hits a full disk, its next flush may hang.
+/// Writes are rejected when less space than this is free. Once sled hits a full disk, its next
+/// flush may hang.
 const RESERVE_BYTES: u64 = 32 << 20;
 /// Values are read this many at a time.
 const READ_VALUES: usize = 64;
-/// A larger chunk is stored in pieces of this size. Sled keeps up to 17 values on a page, and a page of more than 128 KiB in
-/// a file of its own, which it never removes when the page is replaced (0.34.7, `SegmentAccountant::mark_replace`).
-/// It also keeps 256 pages in memory however small its cache is, one for each shard of its LRU list.
+/// A larger chunk is stored in pieces of this size. Sled keeps up to 17 values on a page, and a
+/// page of more than 128 KiB in a file of its own, which it never removes when the page is replaced
+/// (0.34.7, `SegmentAccountant::mark_replace`). It also keeps 256 pages in memory however small its
+/// cache is, one for each shard of its LRU list.
 const PIECE_BYTES: usize = 1_000;
 
 struct OpenSled {
@@ -173,7 +176,8 @@ impl SledStore {
         }
     }
 
-    /// Calls sled. After a failure it is closed, and the next call opens it again: the disk may have space by then.
+    /// Calls sled. After a failure it is closed, and the next call opens it again: the disk may
+    /// have space by then.
     fn with<T>(
         &self,
         doing: &str,

@@ -50,14 +50,15 @@ impl DiskWatch {
         RunningWrite { watch: self, id, started: Instant::now() }
     }
 
-    /// How long the oldest write has been running, if the disk has stalled. Time during which the whole process was
-    /// paused does not count.
+    /// How long the oldest write has been running, if the disk has stalled. Time during which the
+    /// whole process was paused does not count.
     pub fn stalled_for(&self) -> Option<Duration> {
         let rounds = *self.0.lock().running.values().next()?;
         Some(ROUND * rounds.saturating_sub(1)).filter(|lasted| *lasted >= STALLED_AFTER)
     }
 
-    /// Identifies the oldest running write. Unlike [`DiskWatch::stalled_for`], this works while the runtime is blocked.
+    /// Identifies the oldest running write. Unlike [`DiskWatch::stalled_for`], this works while the
+    /// runtime is blocked.
     pub fn oldest_write(&self) -> Option<u64> {
         self.0.lock().running.keys().next().copied()
     }

@@ -3,16 +3,18 @@
 use super::is_majority;
 use std::time::Duration;
 
-/// A probe round counts as slow if its mean write time or its scheduling delay reaches this threshold.
+/// A probe round counts as slow if its mean write time or its scheduling delay reaches this
+/// threshold.
 const SLOW: Duration = Duration::from_millis(200);
-/// A slow node counts as lagging if its delay is at least this many times that of most of its peers.
+/// A slow node counts as lagging if its delay is at least this many times that of most of its
+/// peers.
 const LAG_FACTOR: u32 = 5;
-/// Hysteresis: a node's `slow` or `lagging` flag flips only once the rounds that contradict it outnumber those that confirm
-/// it by this many.
+/// Hysteresis: a node's `slow` or `lagging` flag flips only once the rounds that contradict it
+/// outnumber those that confirm it by this many.
 const ROUNDS: u32 = 8;
 
-/// Filters out misleading disk timings. A probe round in which the log was not written times only the fsync of an unchanged
-/// file, which can be instant even on a throttled volume.
+/// Filters out misleading disk timings. A probe round in which the log was not written times only
+/// the fsync of an unchanged file, which can be instant even on a throttled volume.
 #[derive(Default)]
 pub(crate) struct Sampler {
     log_syncs: u64,
@@ -20,11 +22,12 @@ pub(crate) struct Sampler {
 }
 
 impl Sampler {
-    /// After this many rounds without a log write, all timings are accepted, because no better ones are available.
+    /// After this many rounds without a log write, all timings are accepted, because no better ones
+    /// are available.
     const IDLE_AFTER: u32 = 10;
 
-    /// Returns `mean`, a round's mean write time, unless it should be ignored. `log_syncs` is the log's total number of
-    /// fsyncs.
+    /// Returns `mean`, a round's mean write time, unless it should be ignored. `log_syncs` is the
+    /// log's total number of fsyncs.
     pub fn sample(&mut self, mean: Option<Duration>, log_syncs: u64) -> Option<Duration> {
         let has_written = std::mem::replace(&mut self.log_syncs, log_syncs) != log_syncs;
         self.idle_rounds = if has_written { 0 } else { self.idle_rounds.saturating_add(1) };
@@ -57,7 +60,8 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// Records a round's mean write time, how late the round started, and each peer's delay if it is known.
+    /// Records a round's mean write time, how late the round started, and each peer's delay if it
+    /// is known.
     pub fn observe(&mut self, write: Option<Duration>, late: Duration, peers: &[Option<Duration>]) {
         if write.is_none() && late < SLOW {
             return;

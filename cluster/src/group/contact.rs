@@ -1,8 +1,9 @@
 //! Tracks whether a leader and its followers are still in contact.
 //!
-//! openraft sends and answers nothing while it waits for the disk, so a silent peer may still be alive. A replica that
-//! stops hearing from its peers therefore sends them a roll call: a status request that they answer from memory, bypassing
-//! openraft. Commits and linearizable reads never rely on roll calls.
+//! openraft sends and answers nothing while it waits for the disk, so a silent peer may still be
+//! alive. A replica that stops hearing from its peers therefore sends them a roll call: a status
+//! request that they answer from memory, bypassing openraft. Commits and linearizable reads never
+//! rely on roll calls.
 
 use super::{GroupInner, Role};
 use crate::fitness::is_majority;
@@ -23,13 +24,14 @@ use tokio::time::Instant;
 
 /// How long a replica has to answer a roll call.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-/// A follower that acknowledged the leader this recently still honours the leader's lease, and will not vote for another
-/// node.
+/// A follower that acknowledged the leader this recently still honours the leader's lease, and will
+/// not vote for another node.
 pub(super) const UNDISPUTED_FOR: Duration = Duration::from_millis(300);
-/// A leader gives up ownership after this long without a majority. Its followers wait longer before they replace it.
+/// A leader gives up ownership after this long without a majority. Its followers wait longer before
+/// they replace it.
 const UNHEARD_FOR: Duration = Duration::from_secs(2);
-/// Replaces [`UNHEARD_FOR`] when the followers might elect a new leader sooner, because their connections have closed or
-/// they run an earlier release.
+/// Replaces [`UNHEARD_FOR`] when the followers might elect a new leader sooner, because their
+/// connections have closed or they run an earlier release.
 const DESERTED_FOR: Duration = Duration::from_secs(1);
 
 /// Shared by a group and its network.
@@ -40,8 +42,8 @@ pub(crate) type SharedContact = Arc<Mutex<Contact>>;
 pub(crate) struct Contact {
     /// For each follower, when this node sent the latest request that confirmed its leadership.
     confirmed: BTreeMap<NodeId, Instant>,
-    /// Whether this leader's last roll call found no majority even though no request timed out, so the followers are not
-    /// merely slow.
+    /// Whether this leader's last roll call found no majority even though no request timed out, so
+    /// the followers are not merely slow.
     is_deserted: bool,
     /// The vote of a rival candidate with a shorter log.
     pub weaker_rival: Option<Vote>,
@@ -79,8 +81,8 @@ impl GroupInner {
         }
         let vote = self.log.latest_vote();
         let is_elected = self.is_elected();
-        // A leader that has lost its majority keeps reporting that it leads until it has given up ownership, so that the
-        // followers do not elect a second owner.
+        // A leader that has lost its majority keeps reporting that it leads until it has given up
+        // ownership, so that the followers do not elect a second owner.
         let owns = matches!(*self.role.borrow(), Role::Owner { .. });
         let leads = is_elected && (owns || !self.has_lost_group());
         Some(Presence {
@@ -126,15 +128,16 @@ impl GroupInner {
             Ok(_) => RollCallReply::Unsupported,
             Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
             Err(_) => {
-                // A full send queue fails immediately, but does not mean that the peer is down. Treat it as a timeout.
+                // A full send queue fails immediately, but does not mean that the peer is down.
+                // Treat it as a timeout.
                 tokio::time::sleep_until(deadline).await;
                 RollCallReply::Late
             }
         }
     }
 
-    /// Asks the other voters for their status. Returns whether this node and the voters whose replies satisfy `agrees` form
-    /// a majority.
+    /// Asks the other voters for their status. Returns whether this node and the voters whose
+    /// replies satisfy `agrees` form a majority.
     pub(super) async fn roll_call(
         &self,
         mut agrees: impl FnMut(NodeId, RollCallReply) -> bool,
@@ -160,8 +163,8 @@ impl GroupInner {
         true
     }
 
-    /// Whether this node won the latest election that it knows of. openraft's metrics still show the winner as a candidate
-    /// until its vote has been saved.
+    /// Whether this node won the latest election that it knows of. openraft's metrics still show
+    /// the winner as a candidate until its vote has been saved.
     pub(super) fn is_elected(&self) -> bool {
         let vote = self.log.latest_vote();
         let state = self.raft.metrics().borrow().state;
@@ -190,7 +193,8 @@ impl GroupInner {
         Some(now - oldest)
     }
 
-    /// Asks the followers whether they still follow this leader, unless a majority has confirmed it recently.
+    /// Asks the followers whether they still follow this leader, unless a majority has confirmed it
+    /// recently.
     pub(super) async fn check_followers(&self) {
         let leader = self.log.latest_vote().leader_id;
         let sent = Instant::now();
@@ -208,7 +212,8 @@ impl GroupInner {
         self.contact.lock().is_deserted = !is_followed && !is_any_late;
     }
 
-    /// Whether this leader must not act as the owner, because another may be elected. openraft 0.9 does not check this.
+    /// Whether this leader must not act as the owner, because another may be elected. openraft 0.9
+    /// does not check this.
     pub(super) fn has_lost_group(&self) -> bool {
         let led_for = self.led_since.lock().elapsed();
         let age = self.unconfirmed_for().map_or(led_for, |age| age.min(led_for));

@@ -1,11 +1,11 @@
 //! Decides when a replica stands for election. openraft's own timer is off.
 //!
-//! A follower that stops hearing from its leader asks the leader whether it still leads. If the leader is gone, the
-//! follower starts an election only when a majority has reached the same conclusion and would vote for it, as in Raft's
-//! pre-vote.
+//! A follower that stops hearing from its leader asks the leader whether it still leads. If the
+//! leader is gone, the follower starts an election only when a majority has reached the same
+//! conclusion and would vote for it, as in Raft's pre-vote.
 //!
-//! Timeouts are counted in ticks and unanswered requests instead of elapsed time, so that a node that resumes after being
-//! frozen does not conclude that the leader has been silent.
+//! Timeouts are counted in ticks and unanswered requests instead of elapsed time, so that a node
+//! that resumes after being frozen does not conclude that the leader has been silent.
 
 use super::GroupInner;
 use super::contact::RollCallReply;
@@ -20,24 +20,26 @@ pub(crate) const HEARTBEAT_MS: u64 = 100;
 /// openraft refuses to vote for this many milliseconds after it has heard from a leader.
 pub(crate) const LEASE_MS: u64 = 380;
 
-/// After this many ticks without an append, a follower asks its leader whether it still leads. This is longer than
-/// [`LEASE_MS`].
+/// After this many ticks without an append, a follower asks its leader whether it still leads. This
+/// is longer than [`LEASE_MS`].
 const CALL_AFTER: u32 = 5;
-/// The number of ticks after which the leader's lease has expired even on nodes that run 0.3.0 or earlier, whose leases can
-/// be longer.
+/// The number of ticks after which the leader's lease has expired even on nodes that run 0.3.0 or
+/// earlier, whose leases can be longer.
 const OLDER_LEASE: u32 = 9;
-/// After this many ticks without an append, a follower reports that it wants an election. A leader that loses its majority
-/// this way gives up ownership.
+/// After this many ticks without an append, a follower reports that it wants an election. A leader
+/// that loses its majority this way gives up ownership.
 const STUCK_AFTER: u32 = 90;
-/// After this many ticks without an append, a follower considers the leader gone even if it still claims to lead.
+/// After this many ticks without an append, a follower considers the leader gone even if it still
+/// claims to lead.
 const OVERRULED_AFTER: u32 = 120;
-/// The value of `Silence::doubt` at which a follower considers its leader gone. Two timed-out status requests reach it.
+/// The value of `Silence::doubt` at which a follower considers its leader gone. Two timed-out
+/// status requests reach it.
 const GONE_AFTER: u32 = 20;
-/// A restarted replica waits this many ticks for its leader to connect, plus two for each voter ahead of it in the order of
-/// preference.
+/// A restarted replica waits this many ticks for its leader to connect, plus two for each voter
+/// ahead of it in the order of preference.
 const LISTEN_FOR: u32 = 12;
-/// Voters start elections one tick apart, in order of preference (rank 0 first). Ranks from this one up all wait equally
-/// long.
+/// Voters start elections one tick apart, in order of preference (rank 0 first). Ranks from this
+/// one up all wait equally long.
 const LAST_RANK: u32 = 4;
 /// Each lost election doubles the wait for the next, up to this many times.
 const DOUBLINGS: u32 = 5;
@@ -55,7 +57,8 @@ impl Silence {
         self.doubt >= GONE_AFTER || self.ticks >= OVERRULED_AFTER
     }
 
-    /// Updates `doubt`, the suspicion that the leader has failed, from the leader's reply to a status request.
+    /// Updates `doubt`, the suspicion that the leader has failed, from the leader's reply to a
+    /// status request.
     fn weigh(&mut self, reply: &RollCallReply) {
         self.doubt = match reply {
             // An append arrived during the call.
@@ -97,8 +100,8 @@ impl GroupInner {
         silence.is_leader_gone() && silence.vote == self.log.latest_vote()
     }
 
-    /// Counts one more tick without hearing from a leader. The count restarts while a vote is being saved, so that a slow
-    /// disk does not make an election time out.
+    /// Counts one more tick without hearing from a leader. The count restarts while a vote is being
+    /// saved, so that a slow disk does not make an election time out.
     fn tick(&self) -> Silence {
         let vote = self.log.latest_vote();
         let is_saving = self.log.is_saving_vote();
@@ -125,8 +128,8 @@ impl GroupInner {
 
     /// Whether a majority wants an election and would vote for this replica.
     async fn could_win(&self, silence: Silence) -> bool {
-        // Wait for openraft to finish any pending write. An election queued behind a slow write might no longer be needed
-        // by the time it started.
+        // Wait for openraft to finish any pending write. An election queued behind a slow write
+        // might no longer be needed by the time it started.
         drop(self.raft.with_raft_state(|_| ()).await);
         let would_vote = |voter, reply| {
             if voter == silence.vote.leader_id.node_id {
@@ -139,8 +142,8 @@ impl GroupInner {
                         && other.last <= own_last
                         && other.vote_condition.is_met_by(own_last)
                 }
-                // Earlier releases have no pre-vote, so assume that the peer would grant its vote once the leader's lease
-                // has expired.
+                // Earlier releases have no pre-vote, so assume that the peer would grant its vote
+                // once the leader's lease has expired.
                 RollCallReply::Unsupported => silence.ticks >= OLDER_LEASE,
                 RollCallReply::Absent
                 | RollCallReply::NoReplica
@@ -181,8 +184,9 @@ pub(super) async fn run(group: &GroupInner) {
             continue;
         }
         let silence = group.tick();
-        // Skip the wait and the pre-vote if a rival candidate has a shorter log. A rival on an earlier release keeps
-        // starting elections without a pre-vote, so it would always be a term ahead of a replica that waited.
+        // Skip the wait and the pre-vote if a rival candidate has a shorter log. A rival on an
+        // earlier release keeps starting elections without a pre-vote, so it would always be a term
+        // ahead of a replica that waited.
         let is_urgent = is_alone || group.contact.lock().weaker_rival == Some(silence.vote);
         if !is_urgent || !*group.campaigns.lock() {
             group.check_leader(silence).await;

@@ -1,4 +1,5 @@
-//! Exports a replica's state at one position for a backup: its last checkpoint and the entries after it.
+//! Exports a replica's state at one position for a backup: its last checkpoint and the entries
+//! after it.
 
 use super::Group;
 use crate::checkpoint::{self, StoreFault};
@@ -9,7 +10,8 @@ use crate::types::SnapshotHandle;
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Blocks the replica's checkpoints until dropped, so that its durable history is stable and later entries stay in the log.
+/// Blocks the replica's checkpoints until dropped, so that its durable history is stable and later
+/// entries stay in the log.
 pub struct HeldCheckpoint<'a> {
     group: &'a Group,
     _one: tokio::sync::MutexGuard<'a, ()>,
@@ -28,7 +30,8 @@ pub struct Export {
 }
 
 impl Group {
-    /// Blocks this group's checkpoints. Release it quickly: if one is due, the other groups' checkpoints queue behind it.
+    /// Blocks this group's checkpoints. Release it quickly: if one is due, the other groups'
+    /// checkpoints queue behind it.
     pub async fn hold_checkpoint(&self) -> HeldCheckpoint<'_> {
         HeldCheckpoint { group: self, _one: self.inner.replica.hold_checkpoints().await }
     }

@@ -82,8 +82,8 @@ impl Group {
         }
     }
 
-    /// Waits for the membership, which appears empty just after opening. This never resolves on a node that is not added to
-    /// the group, so the caller must set a timeout.
+    /// Waits for the membership, which appears empty just after opening. This never resolves on a
+    /// node that is not added to the group, so the caller must set a timeout.
     pub async fn known_members(&self) -> Members {
         let mut metrics = self.inner.raft.metrics();
         let known = metrics.wait_for(|m| m.membership_config.voter_ids().next().is_some());
@@ -105,8 +105,9 @@ impl Group {
             .collect()
     }
 
-    /// Adds `node` as a learner, which receives the log or a snapshot, and returns the change's position in the log. The
-    /// node does not have to be reachable. An existing member keeps its role.
+    /// Adds `node` as a learner, which receives the log or a snapshot, and returns the change's
+    /// position in the log. The node does not have to be reachable. An existing member keeps its
+    /// role.
     pub async fn add_learner(
         &self,
         node: NodeId,
@@ -118,11 +119,12 @@ impl Group {
         written(deadline, adding).await
     }
 
-    /// Replaces the voters with `voters`, which must already be members. Former voters leave the group. Returns the log
-    /// position of the change's last step.
+    /// Replaces the voters with `voters`, which must already be members. Former voters leave the
+    /// group. Returns the log position of the change's last step.
     ///
     /// # Errors
-    /// After `Unknown`, the group may be in joint consensus. Repeating the call completes the change.
+    /// After `Unknown`, the group may be in joint consensus. Repeating the call completes the
+    /// change.
     pub async fn change_voters(
         &self,
         voters: BTreeSet<NodeId>,
@@ -168,11 +170,12 @@ impl Group {
         written(deadline, removing).await
     }
 
-    /// Waits until `node` has replicated every entry that is in the log now, and returns that position.
+    /// Waits until `node` has replicated every entry that is in the log now, and returns that
+    /// position.
     ///
     /// # Errors
-    /// `Unknown` when it has not by the `deadline`; `NotOwner` when this node no longer leads; `Refused` when the node
-    /// does not belong to the group.
+    /// `Unknown` when it has not by the `deadline`; `NotOwner` when this node no longer leads;
+    /// `Refused` when the node does not belong to the group.
     pub async fn caught_up(
         &self,
         node: NodeId,
@@ -224,7 +227,8 @@ async fn written(
     change: impl Future<Output = Written> + Send + 'static,
 ) -> Result<Position, MemberError> {
     let unknown = |why: String| MemberError::Unknown { why };
-    // A change of voters has two steps. Spawn it so that it finishes even if the caller stops waiting.
+    // A change of voters has two steps. Spawn it so that it finishes even if the caller stops
+    // waiting.
     match tokio::time::timeout_at(deadline, tokio::spawn(change)).await {
         Ok(Ok(Ok(written))) => Ok(written.log_id.into()),
         Ok(Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))))) => {

@@ -107,7 +107,8 @@ impl Group {
         }
     }
 
-    /// The voters according to this replica, once it has confirmed its log. Empty if it closes first.
+    /// The voters according to this replica, once it has confirmed its log. Empty if it closes
+    /// first.
     pub async fn confirmed_voters(&self) -> BTreeSet<NodeId> {
         self.log_confirmed().await;
         let voters = self.inner.raft.with_raft_state(|state| {

@@ -7,7 +7,8 @@ use tokio::time::Instant;
 const POLL: Duration = Duration::from_millis(20);
 
 impl Group {
-    /// Purges the log up to the entry `index`, which a completed checkpoint must cover, and waits until that is done.
+    /// Purges the log up to the entry `index`, which a completed checkpoint must cover, and waits
+    /// until that is done.
     pub(crate) async fn release_log(&self, index: u64) -> Result<(), String> {
         let inner = &*self.inner;
         let until = Instant::now() + SETTLE_WITHIN;

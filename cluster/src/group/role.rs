@@ -21,10 +21,11 @@ use tokio::time::Instant;
 pub enum Role {
     /// A follower, learner or candidate, or a leader that has lost contact with the majority.
     Follower { leader: Option<NodeId> },
-    /// A new leader that has not yet applied its barrier, the entry that it appends on election. Its state may lack
-    /// acknowledged entries, so it must not make decisions.
+    /// A new leader that has not yet applied its barrier, the entry that it appends on election.
+    /// Its state may lack acknowledged entries, so it must not make decisions.
     Leading,
-    /// A leader that has applied its barrier, and therefore every entry that earlier leaders committed.
+    /// A leader that has applied its barrier, and therefore every entry that earlier leaders
+    /// committed.
     Owner {
         term: u64,
         node: NodeId,
@@ -43,7 +44,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 type BarrierFuture = Pin<Box<dyn Future<Output = Option<LogId>> + Send>>;
 
-/// Proposes a barrier that is unique to this leadership, and returns its position once it is applied.
+/// Proposes a barrier that is unique to this leadership, and returns its position once it is
+/// applied.
 fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
     let mut nonce = Vec::with_capacity(17);
     nonce.push(format::FORMAT);
@@ -109,7 +111,8 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                         inner.role.send_replace(Role::Owner { term, node, epoch });
                         None
                     }
-                    // The barrier was lost or applied under another leadership, so propose a new one.
+                    // The barrier was lost or applied under another leadership, so propose a new
+                    // one.
                     _ => Some(barrier(inner.raft.clone(), epoch, BARRIER_RETRY)),
                 };
                 true

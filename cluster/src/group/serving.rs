@@ -1,4 +1,5 @@
-//! Handles requests from the group's other members, and decides whether this replica may stand for election.
+//! Handles requests from the group's other members, and decides whether this replica may stand for
+//! election.
 //!
 //! Requests are validated before openraft sees them.
 
@@ -38,9 +39,9 @@ impl GroupInner {
             && !self.is_listening.load(Ordering::Acquire);
     }
 
-    /// Whether this replica may stand for election once it has finished restarting. It may not if its
-    /// history has gaps, because it could not answer queries. Nor may it if its log is shorter than it
-    /// once was, because it might lack acknowledged entries.
+    /// Whether this replica may stand for election once it has finished restarting. It may not if
+    /// its history has gaps, because it could not answer queries. Nor may it if its log is shorter
+    /// than it once was, because it might lack acknowledged entries.
     pub(super) fn is_eligible(&self) -> bool {
         self.held_back.load(Ordering::Acquire) == 0
             && !self.yielding.abstains.load(Ordering::Acquire)
@@ -100,8 +101,8 @@ impl Group {
                 self.inner.missed.store(committed, Ordering::Release);
             }
             drop(heard);
-            // Restart the election timer again, because openraft renews the leader's lease only when it processes the
-            // append.
+            // Restart the election timer again, because openraft renews the leader's lease only
+            // when it processes the append.
             self.inner.hear(vote);
         }
         Ok(wire::append_answer(&answer))
@@ -131,8 +132,9 @@ impl Group {
         Ok(wire::vote_answer(&answer))
     }
 
-    /// Returns this leader's vote if a majority has just confirmed it. openraft's followers reject candidates while they
-    /// hear from a leader, but the leader does not, so a node that merely cannot receive messages would unseat it.
+    /// Returns this leader's vote if a majority has just confirmed it. openraft's followers reject
+    /// candidates while they hear from a leader, but the leader does not, so a node that merely
+    /// cannot receive messages would unseat it.
     fn leads_undisputed(&self, candidate: NodeId) -> Option<Vote> {
         if *self.inner.transferring.borrow() == Some(candidate) {
             return None;

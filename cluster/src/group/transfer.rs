@@ -1,7 +1,7 @@
 //! Transfers a group's leadership to another voter.
 //!
-//! openraft 0.9 has no transfer operation. Instead, once the target has every entry, it is asked to start an election
-//! and this node votes for it.
+//! openraft 0.9 has no transfer operation. Instead, once the target has every entry, it is asked to
+//! start an election and this node votes for it.
 
 use super::{Group, GroupInner, Role};
 use crate::id::NodeId;
@@ -21,19 +21,19 @@ const TICK: Duration = Duration::from_millis(20);
 const ASK_AGAIN: Duration = Duration::from_millis(100);
 /// How long to wait for an election that has started.
 const ELECTED_WITHIN: Duration = Duration::from_millis(500);
-/// How long a leader pauses its heartbeats so that its lease expires on the other voters. In earlier releases, less
-/// preferred voters have longer leases. This pause outlasts those of the first three voters, but ends before any of them
-/// starts its own election.
+/// How long a leader pauses its heartbeats so that its lease expires on the other voters. In
+/// earlier releases, less preferred voters have longer leases. This pause outlasts those of the
+/// first three voters, but ends before any of them starts its own election.
 const SILENT_FOR: Duration = Duration::from_millis(600);
-/// The number of disk writes that a transfer's timeout allows for: six consecutive ones, each of which may queue behind one
-/// other.
+/// The number of disk writes that a transfer's timeout allows for: six consecutive ones, each of
+/// which may queue behind one other.
 const WRITES: u32 = 12;
 /// The largest group in which the leader and the target form a majority by themselves.
 const TWO_DECIDE: usize = 3;
 /// A voter within this many entries of the leader counts as nearly caught up.
 const NEAR: u64 = 64;
-/// The longest time for which a transfer rejects proposals, not counting the heartbeat pause and the allowance for slow
-/// writes.
+/// The longest time for which a transfer rejects proposals, not counting the heartbeat pause and
+/// the allowance for slow writes.
 const CLOSED_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -80,7 +80,8 @@ impl GroupInner {
         self.settings.assessment.lock().delay_with(heir) * WRITES
     }
 
-    /// The earliest time at which this leader can vote for another node, which is when its own election's lease expires.
+    /// The earliest time at which this leader can vote for another node, which is when its own
+    /// election's lease expires.
     fn votes_from(&self) -> Instant {
         let lease = Duration::from_millis(self.raft.config().election_timeout_max);
         *self.led_since.lock() + lease + TICK
@@ -97,7 +98,8 @@ enum LeadReply {
 }
 
 impl Group {
-    /// Watches the target of the leadership transfer in progress. Proposals are rejected during a transfer.
+    /// Watches the target of the leadership transfer in progress. Proposals are rejected during a
+    /// transfer.
     pub fn transferring(&self) -> watch::Receiver<Option<NodeId>> {
         self.inner.transferring.subscribe()
     }
@@ -128,9 +130,10 @@ impl Group {
         }
     }
 
-    /// Transfers the leadership to the voter `node`, waiting until `deadline` for it to nearly catch up. Proposals in
-    /// flight are applied first. New ones fail with `NotOwner`, naming `node`, for about a second (longer on slow disks).
-    /// Returns once this node is a follower. A failed transfer loses no entries.
+    /// Transfers the leadership to the voter `node`, waiting until `deadline` for it to nearly
+    /// catch up. Proposals in flight are applied first. New ones fail with `NotOwner`, naming
+    /// `node`, for about a second (longer on slow disks). Returns once this node is a follower. A
+    /// failed transfer loses no entries.
     pub async fn transfer_to(&self, node: NodeId, deadline: Instant) -> Result<(), TransferError> {
         let inner = &*self.inner;
         match &*inner.role.borrow() {
@@ -177,7 +180,8 @@ impl Group {
                 return Err(TransferError::Busy { why });
             }
         }
-        // A target that cannot call this node cannot request its vote, so it needs the other voters' leases to expire.
+        // A target that cannot call this node cannot request its vote, so it needs the other
+        // voters' leases to expire.
         let is_one_way = inner.settings.assessment.lock().is_not_called_by(node);
         let silent = members.voters.len() > TWO_DECIDE || is_one_way;
         let _handing_over = HandingOver { inner, silent };
@@ -193,7 +197,8 @@ impl Group {
         }
     }
 
-    /// If `silent`, heartbeats stop for one lease so that the other voters are free to vote for the target.
+    /// If `silent`, heartbeats stop for one lease so that the other voters are free to vote for the
+    /// target.
     async fn hand_over(
         &self,
         node: NodeId,
@@ -234,7 +239,8 @@ impl Group {
                     if sent.is_err() {
                         return Err(TransferError::NotOwner { leader: None });
                     }
-                    // Allow for the network layer delaying that heartbeat by `DEFERRED_FOR`; see `commit_notice`.
+                    // Allow for the network layer delaying that heartbeat by `DEFERRED_FOR`; see
+                    // `commit_notice`.
                     tokio::time::sleep(SILENT_FOR + DEFERRED_FOR).await;
                 }
                 match self.ask_to_lead(node, &vote, last).await {
@@ -254,8 +260,8 @@ impl Group {
                 }
                 if silent {
                     inner.raft.runtime_config().heartbeat(true);
-                    // If the new leader cannot call this node, this node learns of the election only from a heartbeat
-                    // response.
+                    // If the new leader cannot call this node, this node learns of the election
+                    // only from a heartbeat response.
                     let deposed = metrics.wait_for(|now| now.state != ServerState::Leader);
                     drop(tokio::time::timeout(ELECTED_WITHIN, deposed).await);
                 }

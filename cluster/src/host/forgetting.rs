@@ -19,19 +19,22 @@ const LET_GO_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 impl Host {
-    /// Closes a group if it is open, keeping its log and checkpoints so that it can be reopened. Avoid calling this while
-    /// another call on the group is in progress, because it then waits for up to several seconds.
+    /// Closes a group if it is open, keeping its log and checkpoints so that it can be reopened.
+    /// Avoid calling this while another call on the group is in progress, because it then waits for
+    /// up to several seconds.
     ///
     /// # Errors
-    /// `Busy` if another caller is opening or closing the group, or if a checkpoint or snapshot is still running after 30
-    /// s. In the latter case the replica has stopped, and repeating the call finishes closing it.
+    /// `Busy` if another caller is opening or closing the group, or if a checkpoint or snapshot is
+    /// still running after 30 s. In the latter case the replica has stopped, and repeating the call
+    /// finishes closing it.
     pub async fn close_group(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         opening.close().await
     }
 
-    /// Closes a group and durably marks it for deletion, so that the caller can delete its own data first. The group cannot
-    /// be opened until [`Host::forget_group`] completes. This node's removal from the group must already be committed.
+    /// Closes a group and durably marks it for deletion, so that the caller can delete its own data
+    /// first. The group cannot be opened until [`Host::forget_group`] completes. This node's
+    /// removal from the group must already be committed.
     pub async fn mark_forgotten(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         opening.close().await?;
@@ -46,15 +49,17 @@ impl Host {
         groups
     }
 
-    /// Closes a group and durably deletes its log and checkpoints, if any, but not the state machine's history. Its last
-    /// vote and log position are kept, because other members may still rely on them. [`Host::join_group`] can rejoin it
-    /// later.
+    /// Closes a group and durably deletes its log and checkpoints, if any, but not the state
+    /// machine's history. Its last vote and log position are kept, because other members may still
+    /// rely on them. [`Host::join_group`] can rejoin it later.
     ///
-    /// After an error or a crash, repeating the call resumes the deletion. Until then, [`Host::stored_groups`] lists the
-    /// group and opening it fails with [`crate::OpenError::HalfForgotten`].
+    /// After an error or a crash, repeating the call resumes the deletion. Until then,
+    /// [`Host::stored_groups`] lists the group and opening it fails with
+    /// [`crate::OpenError::HalfForgotten`].
     ///
-    /// The caller must ensure that this node's removal from the group is committed ([`crate::Group::change_voters`],
-    /// [`crate::Group::remove_learner`]). Otherwise acknowledged entries could be lost.
+    /// The caller must ensure that this node's removal from the group is committed
+    /// ([`crate::Group::change_voters`], [`crate::Group::remove_learner`]). Otherwise acknowledged
+    /// entries could be lost.
     pub async fn forget_group(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         // Spawn the deletion so that it finishes even if the caller stops waiting.
@@ -78,7 +83,8 @@ impl HostShared {
 }
 
 impl GroupLock {
-    /// Closes the group if it is open. It stays registered until it is released, so that it cannot be opened twice.
+    /// Closes the group if it is open. It stays registered until it is released, so that it cannot
+    /// be opened twice.
     async fn close(&self) -> Result<(), ForgetError> {
         let Some(group) = self.shared.group(self.id) else {
             return Ok(());
@@ -91,8 +97,9 @@ impl GroupLock {
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
-        // Drain the writer. A Raft instance that stopped by itself may have left writes queued, which could remove entries
-        // after the group is reopened. If this fails, the host reports the failure.
+        // Drain the writer. A Raft instance that stopped by itself may have left writes queued,
+        // which could remove entries after the group is reopened. If this fails, the host reports
+        // the failure.
         drop(self.shared.writer.write_and_wait([]).await);
         self.shared.groups.lock().remove(&self.id);
         Ok(())
@@ -106,8 +113,8 @@ impl GroupLock {
         shared.writer.write_and_wait([mark]).await.map_err(ForgetError::Failed)
     }
 
-    /// Deletes a closed group's data. A marker is written first, so that a partly deleted group is never opened. The log
-    /// holds the marker, so it is deleted last.
+    /// Deletes a closed group's data. A marker is written first, so that a partly deleted group is
+    /// never opened. The log holds the marker, so it is deleted last.
     async fn forget(&self) -> Result<(), ForgetError> {
         self.mark().await?;
         let shared = &*self.shared;

@@ -19,19 +19,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Before a voter initialises a new group itself, it waits this long for each voter ahead of it in the order of preference.
+/// Before a voter initialises a new group itself, it waits this long for each voter ahead of it in
+/// the order of preference.
 const BEGIN_AFTER: Duration = Duration::from_secs(1);
 
 impl Host {
-    /// Opens a group, and returns once all entries known to be committed are applied. A new group is created with `voters`,
-    /// the preferred owner first.
+    /// Opens a group, and returns once all entries known to be committed are applied. A new group
+    /// is created with `voters`, the preferred owner first.
     ///
-    /// The voters may open a new group concurrently or in any order, provided that they all pass the same list. A group
-    /// that this node has deleted is not created again: it waits to be added, as with [`Host::join_group`].
+    /// The voters may open a new group concurrently or in any order, provided that they all pass
+    /// the same list. A group that this node has deleted is not created again: it waits to be
+    /// added, as with [`Host::join_group`].
     ///
     /// # Errors
-    /// The data is corrupt, the state machine cannot recover, the host has stopped, or the group is already open, closing
-    /// or partly deleted.
+    /// The data is corrupt, the state machine cannot recover, the host has stopped, or the group is
+    /// already open, closing or partly deleted.
     pub async fn open_group(
         &self,
         id: GroupId,
@@ -50,8 +52,9 @@ impl Host {
         self.open_as(id, machine, rank, voters).await
     }
 
-    /// Opens a replica without creating the group. A new replica waits for the owner to call [`Group::add_learner`]. `rank`
-    /// is its position among the voters, where 0 is the preferred owner.
+    /// Opens a replica without creating the group. A new replica waits for the owner to call
+    /// [`Group::add_learner`]. `rank` is its position among the voters, where 0 is the preferred
+    /// owner.
     pub async fn join_group(
         &self,
         id: GroupId,
@@ -61,8 +64,8 @@ impl Host {
         self.open_as(id, machine, rank, Vec::new()).await
     }
 
-    /// `voters` is a new group's initial membership, or empty when joining. The future is boxed so that openraft is
-    /// compiled here, and not again in each calling crate.
+    /// `voters` is a new group's initial membership, or empty when joining. The future is boxed so
+    /// that openraft is compiled here, and not again in each calling crate.
     fn open_as(
         &self,
         id: GroupId,
@@ -109,7 +112,8 @@ impl Host {
             let requests = shared.requests.clone();
             Box::new(move || {
                 if !asked.swap(true, Ordering::AcqRel) {
-                    // Sending fails only if the host has been dropped, in which case no checkpoint is needed.
+                    // Sending fails only if the host has been dropped, in which case no checkpoint
+                    // is needed.
                     drop(requests.send(CheckpointRequest::Due(id)));
                 }
             })
@@ -200,7 +204,8 @@ impl Host {
             contact,
         );
         if let Some(founders) = founders {
-            // An empty log may be a damaged one, so the peers must first confirm that the group is new.
+            // An empty log may be a damaged one, so the peers must first confirm that the group is
+            // new.
             let confirmed = group.log_confirmed();
             tokio::spawn(async move {
                 confirmed.await;
@@ -230,8 +235,8 @@ async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
     }
 }
 
-/// Initialises the group only if no preferred voter does so in time. Initialising starts an election, so if all voters did
-/// it at once, they would unseat each other.
+/// Initialises the group only if no preferred voter does so in time. Initialising starts an
+/// election, so if all voters did it at once, they would unseat each other.
 async fn begin_later(group: GroupId, raft: Raft, members: BTreeSet<NodeId>, rank: usize) {
     let mut metrics = raft.metrics();
     let begun = metrics.wait_for(|now| now.last_log_index.is_some());
@@ -248,7 +253,8 @@ fn raft_config(group: GroupId) -> Result<openraft::Config, String> {
     let config = openraft::Config {
         cluster_name: group.to_string(),
         heartbeat_interval: election::HEARTBEAT_MS,
-        // With its election timer off, openraft uses `election_timeout_max` only as the length of the leader's lease.
+        // With its election timer off, openraft uses `election_timeout_max` only as the length of
+        // the leader's lease.
         election_timeout_min: election::LEASE_MS - 1,
         election_timeout_max: election::LEASE_MS,
         install_snapshot_timeout: 60_000,

@@ -17,18 +17,20 @@ use tokio::sync::watch;
 const PROBE_WITHIN: Duration = Duration::from_secs(1);
 
 impl Host {
-    /// This node's ability to serve as an owner, now and whenever it changes. While it is unfit, the caller should
-    /// transfer each group to a voter that [can take over](Group::can_take_over).
+    /// This node's ability to serve as an owner, now and whenever it changes. While it is unfit,
+    /// the caller should transfer each group to a voter that [can take over](Group::can_take_over).
     pub fn fitness(&self) -> watch::Receiver<Fitness> {
         self.shared.fitness.subscribe()
     }
 
-    /// The latest health reports of this node and of every peer that it is in contact with, in either direction.
+    /// The latest health reports of this node and of every peer that it is in contact with, in
+    /// either direction.
     pub fn fitness_reports(&self) -> BTreeMap<NodeId, Probe> {
         self.shared.assessment.lock().reports()
     }
 
-    /// The stall detector for this node's disk. It times the log's writes, and callers can register their own writes too.
+    /// The stall detector for this node's disk. It times the log's writes, and callers can register
+    /// their own writes too.
     pub fn disk(&self) -> &DiskWatch {
         &self.shared.stats.disk
     }

@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 const BUSY_BYTES: u64 = 16 << 10;
 /// The number of idle checks after which a group is checkpointed, which frees its buffered history.
 const CHECKPOINT_AFTER: u32 = 10;
-/// The number of idle checks after which a group frees its caches. By then, the engine has passivated its idle customers.
+/// The number of idle checks after which a group frees its caches. By then, the engine has
+/// passivated its idle customers.
 const REST_AFTER: u32 = 36;
 
 #[derive(Debug, PartialEq, Eq)]

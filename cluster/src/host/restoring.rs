@@ -1,4 +1,5 @@
-//! Accesses groups without Raft, for restores: reads the state in a data directory, or creates a group from a state.
+//! Accesses groups without Raft, for restores: reads the state in a data directory, or creates a
+//! group from a state.
 //!
 //! These operations block, and the group must not be open.
 
@@ -15,8 +16,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Host {
-    /// Loads a group's checkpoint and entire log into `machine`, and returns the last position. This includes entries not
-    /// known to be committed, because the lost nodes may have acknowledged them.
+    /// Loads a group's checkpoint and entire log into `machine`, and returns the last position.
+    /// This includes entries not known to be committed, because the lost nodes may have
+    /// acknowledged them.
     pub fn replay_all(
         &self,
         id: GroupId,
@@ -39,8 +41,8 @@ impl Host {
         Ok(last.max(loaded).map(Position::from))
     }
 
-    /// Whether the log of any group is known to be shorter than it once was, because the replica was
-    /// still being rebuilt.
+    /// Whether the log of any group is known to be shorter than it once was, because the replica
+    /// was still being rebuilt.
     pub fn has_lost_entries(&self) -> bool {
         self.stored_groups().into_iter().any(|id| {
             let log = GroupLog::open(id, self.shared.writer.clone(), 0);
@@ -48,8 +50,9 @@ impl Host {
         })
     }
 
-    /// Creates a group from the state of `machine` at `after`, with this node as its only voter. The log starts after that
-    /// position, so positions in history stay valid and joining nodes receive a snapshot.
+    /// Creates a group from the state of `machine` at `after`, with this node as its only voter.
+    /// The log starts after that position, so positions in history stay valid and joining nodes
+    /// receive a snapshot.
     pub fn begin_with(
         &self,
         group: GroupId,

@@ -1,12 +1,14 @@
-//! Removes applied entries and old checkpoints from the host's files, for when their content must not stay on disk.
+//! Removes applied entries and old checkpoints from the host's files, for when their content must
+//! not stay on disk.
 
 use super::Host;
 use crate::checkpoint;
 use crate::group::Group;
 use crate::id::GroupId;
 
-/// Writes a full checkpoint even if the last one is up to date. The last one may have come from a snapshot, and installing
-/// a snapshot does not replace the older copy of the state that the machine keeps with its history.
+/// Writes a full checkpoint even if the last one is up to date. The last one may have come from a
+/// snapshot, and installing a snapshot does not replace the older copy of the state that the
+/// machine keeps with its history.
 async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
     let before = {
         let _held = group.hold_checkpoint().await;
@@ -21,11 +23,12 @@ async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
 }
 
 impl Host {
-    /// Checkpoints every group and purges its log up to the last applied entry. A follower that still needs those entries
-    /// gets a snapshot instead.
+    /// Checkpoints every group and purges its log up to the last applied entry. A follower that
+    /// still needs those entries gets a snapshot instead.
     ///
     /// # Errors
-    /// A stored group is not open, a checkpoint fails, or a snapshot or backup still uses an older checkpoint.
+    /// A stored group is not open, a checkpoint fails, or a snapshot or backup still uses an older
+    /// checkpoint.
     pub async fn release_applied(&self) -> Result<(), String> {
         let mut groups: Vec<(Group, u64)> = Vec::new();
         for id in self.stored_groups() {
@@ -59,7 +62,8 @@ impl Host {
         self.shared.env.executor.blocking(check).await?
     }
 
-    /// Rewrites the files of the log and the checkpoints, so that they hold only what is still in use.
+    /// Rewrites the files of the log and the checkpoints, so that they hold only what is still in
+    /// use.
     ///
     /// # Errors
     /// A file cannot be written. Failing to write a log file also stops the host.
@@ -68,7 +72,8 @@ impl Host {
         // Purges are written asynchronously, so drain the writer first.
         shared.writer.write_and_wait([]).await.map_err(|failure| failure.to_string())?;
         let executor = shared.env.executor.clone();
-        // Spawn a task, so that the lock is held until the rewrite ends even if the caller is cancelled.
+        // Spawn a task, so that the lock is held until the rewrite ends even if the caller is
+        // cancelled.
         let scrubbing = tokio::spawn(async move {
             let _freeing = shared.freeing.lock().await;
             let log = shared.env.log.clone();

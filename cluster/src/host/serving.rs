@@ -16,8 +16,8 @@ impl HostShared {
         if let Some(failure) = &*self.failed.borrow() {
             return Err(format!("the node has stopped: {failure}"));
         }
-        // Reject requests while the disk is stalled. They would otherwise pile up until the peer's stream was too full to
-        // carry health probes.
+        // Reject requests while the disk is stalled. They would otherwise pile up until the peer's
+        // stream was too full to carry health probes.
         if self.fitness.borrow().disk_stalled && self.stats.disk.stalled_for().is_some() {
             return Err("its disk has stalled".to_owned());
         }
@@ -52,8 +52,8 @@ impl Serve for HostShared {
         }
         match self.answering(group) {
             Ok(group) => Box::pin(async move { group.answer(from, body).await }),
-            // Answer with an empty status. The sender would take a refusal to mean that this node's release does not
-            // support `RollCall`.
+            // Answer with an empty status. The sender would take a refusal to mean that this node's
+            // release does not support `RollCall`.
             Err(_) if matches!(body, FrameBody::RollCall(_)) => {
                 Box::pin(std::future::ready(self.excuse_absence(group)))
             }

@@ -1,5 +1,5 @@
-//! Schedules a host's periodic maintenance: writing checkpoints, saving commit positions while the log is idle, and
-//! deleting old log files.
+//! Schedules a host's periodic maintenance: writing checkpoints, saving commit positions while the
+//! log is idle, and deleting old log files.
 //!
 //! The groups and the log do the work itself.
 
@@ -29,7 +29,8 @@ pub(super) struct PurgeSignal {
     pub(super) changed: Condvar,
 }
 
-/// Writes the requested checkpoints one at a time, since concurrent ones would only compete for sled and the disk.
+/// Writes the requested checkpoints one at a time, since concurrent ones would only compete for
+/// sled and the disk.
 pub(super) async fn make_checkpoints(
     shared: Weak<HostShared>,
     mut requested: mpsc::UnboundedReceiver<CheckpointRequest>,

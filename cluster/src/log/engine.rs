@@ -1,7 +1,7 @@
 //! The log store on raft-engine.
 //!
-//! raft-engine partitions its log into numbered regions. Group `n` uses region `n + 1`, and region 0 holds data that
-//! outlives a group.
+//! raft-engine partitions its log into numbered regions. Group `n` uses region `n + 1`, and region
+//! 0 holds data that outlives a group.
 
 use super::synced_rewrites::SyncedRewrites;
 use super::{LogStore, MetaKey, Op, StoreError, scan};
@@ -25,7 +25,8 @@ use std::sync::Arc;
 pub struct LogFiles {
     /// The size at which a log file is rotated.
     pub file_bytes: u64,
-    /// The total size above which old files are purged. Groups that still need them are asked to checkpoint.
+    /// The total size above which old files are purged. Groups that still need them are asked to
+    /// checkpoint.
     pub purge_bytes: u64,
 }
 
@@ -58,7 +59,8 @@ impl protobuf::Clear for RawEntry {
 
 impl protobuf::Message for RawEntry {
     fn descriptor(&self) -> &'static protobuf::reflect::MessageDescriptor {
-        // Only needed for the text format and for errors about uninitialised messages, neither of which occurs here.
+        // Only needed for the text format and for errors about uninitialised messages, neither of
+        // which occurs here.
         Self::descriptor_static()
     }
 
@@ -145,7 +147,8 @@ fn region(group: GroupId) -> u64 {
     group.0 + 1
 }
 
-/// The region for tombstones. They need their own, because deleting a group clears its whole region.
+/// The region for tombstones. They need their own, because deleting a group clears its whole
+/// region.
 const LASTING: u64 = 0;
 
 /// The raft-engine region and key under which a group's metadata value is stored.
@@ -169,7 +172,8 @@ impl<F: FileSystem> EngineLog<F> {
     /// A torn record at the end of the last file is truncated and reported.
     ///
     /// # Errors
-    /// The log is locked by another process or corrupt before its last record, or an I/O error occurs.
+    /// The log is locked by another process or corrupt before its last record, or an I/O error
+    /// occurs.
     pub(crate) fn open(
         dir: &Path,
         files: &LogFiles,
@@ -200,7 +204,8 @@ impl<F: FileSystem> EngineLog<F> {
             batch_compression_threshold: ReadableSize(0),
             target_file_size: ReadableSize(files.file_bytes),
             purge_threshold: ReadableSize(files.purge_bytes),
-            // A recycled file has stale records after the last write, which would look like corruption.
+            // A recycled file has stale records after the last write, which would look like
+            // corruption.
             enable_log_recycle: false,
             ..Config::default()
         };
@@ -347,8 +352,9 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
         let rewrite = || {
             let files = self.engine.purge_manager();
             let last = {
-                // Block writes while rotating the file. A write that had reached the old file but not yet raft-engine's
-                // index would be missed by the rewrite, and deleted with that file.
+                // Block writes while rotating the file. A write that had reached the old file but
+                // not yet raft-engine's index would be missed by the rewrite, and deleted with that
+                // file.
                 let _writing = self.writing.lock();
                 let (_, last) = self.engine.file_span(LogQueue::Append);
                 files.must_rewrite_append_queue(None, Some(1));

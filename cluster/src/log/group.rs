@@ -1,5 +1,6 @@
-//! One group's log, as openraft requires it: entries are readable immediately and become durable later. Truncating or
-//! purging records the log's new bounds as metadata, and stored entries outside those bounds are ignored.
+//! One group's log, as openraft requires it: entries are readable immediately and become durable
+//! later. Truncating or purging records the log's new bounds as metadata, and stored entries
+//! outside those bounds are ignored.
 //!
 //! A size-limited cache holds recent entries, and older ones are read from the store.
 
@@ -19,10 +20,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
 
-/// The approximate number of bytes that `limited_get_log_entries` returns, which is enough for one message to a follower.
+/// The approximate number of bytes that `limited_get_log_entries` returns, which is enough for one
+/// message to a follower.
 const LIMITED_READ_BYTES: usize = 1 << 20;
-/// The log records an entry's index and byte offset about once per this many bytes. Purging uses these samples to convert
-/// the number of bytes to keep into an index.
+/// The log records an entry's index and byte offset about once per this many bytes. Purging uses
+/// these samples to convert the number of bytes to keep into an index.
 const MARK_BYTES: u64 = 64 << 10;
 
 struct Cached {
@@ -46,7 +48,8 @@ struct GroupLogState {
     recent_bytes: usize,
     /// Whether [`MetaKey::End`] is set, because the store still holds truncated entries.
     end_mark: bool,
-    /// Samples of `(index, written_bytes)`, taken about every [`MARK_BYTES`], for converting a size into an index.
+    /// Samples of `(index, written_bytes)`, taken about every [`MARK_BYTES`], for converting a size
+    /// into an index.
     marks: VecDeque<(u64, u64)>,
     written_bytes: u64,
 }
@@ -60,7 +63,8 @@ impl GroupLogState {
         self.purged.map_or(0, |id| id.index + 1).max(self.start)
     }
 
-    /// Evicts the oldest entries down to `keep_bytes`. Entries from `keep_from` on stay, as they may not be stored yet.
+    /// Evicts the oldest entries down to `keep_bytes`. Entries from `keep_from` on stay, as they
+    /// may not be stored yet.
     fn trim_recent(&mut self, keep_bytes: usize, keep_from: u64) {
         while self.recent_bytes > keep_bytes
             && let Some(old) = self.recent.pop_front_if(|c| c.entry.log_id.index < keep_from)
@@ -166,8 +170,8 @@ impl GroupLog {
         } else {
             purged
         };
-        // The commit position is never saved before its entries, so it can be past the end of the log only after a repair
-        // has truncated the log.
+        // The commit position is never saved before its entries, so it can be past the end of the
+        // log only after a repair has truncated the log.
         if committed > last {
             committed = last;
         }
@@ -199,8 +203,9 @@ impl GroupLog {
         })
     }
 
-    /// Makes purges wait until the replica has applied the entries. openraft purges the entries that a snapshot covers
-    /// while it is still being installed, so a crash could otherwise lose both.
+    /// Makes purges wait until the replica has applied the entries. openraft purges the entries
+    /// that a snapshot covers while it is still being installed, so a crash could otherwise lose
+    /// both.
     pub(crate) fn follow(
         &self,
         applied: watch::Receiver<Option<Position>>,
@@ -254,16 +259,16 @@ impl GroupLog {
         state.vote.is_none() && state.last.is_none()
     }
 
-    /// If this node has rejoined the group or lost entries, returns the last entry that it had before,
-    /// until the log catches up with it. That entry counted towards majorities, so this replica must
-    /// not help elect a candidate whose log ends before it.
+    /// If this node has rejoined the group or lost entries, returns the last entry that it had
+    /// before, until the log catches up with it. That entry counted towards majorities, so this
+    /// replica must not help elect a candidate whose log ends before it.
     pub(crate) fn behind_left(&self) -> Option<LogId> {
         let state = self.inner.state.lock();
         state.left.last.filter(|left| state.last < Some(*left))
     }
 
-    /// Makes [`GroupLog::behind_left`] cover `entry`, which this replica once had on its disk. Returns
-    /// whether that was necessary.
+    /// Makes [`GroupLog::behind_left`] cover `entry`, which this replica once had on its disk.
+    /// Returns whether that was necessary.
     pub(crate) fn remember_lost(&self, entry: LogId) -> bool {
         let mut state = self.inner.state.lock();
         if Some(entry) <= state.last.max(state.left.last) {
@@ -294,8 +299,8 @@ impl GroupLog {
         }
     }
 
-    /// Builds this replica's tombstone, merged with any earlier one. The vote is saved as uncommitted, so that a replica
-    /// that rejoins neither leads nor assumes a leader.
+    /// Builds this replica's tombstone, merged with any earlier one. The vote is saved as
+    /// uncommitted, so that a replica that rejoins neither leads nor assumes a leader.
     pub(crate) fn leave(&self) -> Tombstone {
         let state = self.inner.state.lock();
         let given = |vote: Vote| Vote::new(vote.leader_id.term, vote.leader_id.node_id);
@@ -329,8 +334,8 @@ impl GroupLog {
         let before = state.marks.iter().rev().find(|(index, _)| *index <= covered);
         let upto_covered = before.map_or(state.written_bytes, |(_, bytes)| *bytes);
         let limit = upto_covered.saturating_sub(keep_bytes);
-        // Entries written before the group was opened have no samples in `marks`, so their size is unknown. They are purged
-        // only once newer entries fill `keep_bytes`.
+        // Entries written before the group was opened have no samples in `marks`, so their size is
+        // unknown. They are purged only once newer entries fill `keep_bytes`.
         state
             .marks
             .iter()
@@ -341,10 +346,12 @@ impl GroupLog {
             .min(covered)
     }
 
-    /// Reads entries `from..to` from the store and the cache. Stops at about `max_bytes`, but never before the first entry.
+    /// Reads entries `from..to` from the store and the cache. Stops at about `max_bytes`, but never
+    /// before the first entry.
     #[allow(clippy::result_large_err)] // openraft's own error
     fn read(&self, from: u64, to: u64, max_bytes: usize) -> Result<Vec<Entry>, StorageError> {
-        // Hold the lock while reading the store, or a concurrent truncation could mix old and new entries.
+        // Hold the lock while reading the store, or a concurrent truncation could mix old and new
+        // entries.
         let state = self.inner.state.lock();
         let from = from.max(state.first());
         let to = to.min(state.next());

@@ -1,7 +1,7 @@
 //! Scans raft-engine's files record by record, to distinguish a torn final write from damage.
 //!
-//! It depends on raft-engine's file layout (version 2, unaligned, not recycled) and reads only groups and indexes from
-//! the records. Its only write is to truncate a torn tail.
+//! It depends on raft-engine's file layout (version 2, unaligned, not recycled) and reads only
+//! groups and indexes from the records. Its only write is to truncate a torn tail.
 
 use crate::error::{OpenError, damage_advice};
 use crate::id::GroupId;
@@ -87,7 +87,8 @@ fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
     }
     let whole = data.get(offset..offset.checked_add(bytes)?)?;
     let footer = &whole[footer_at..];
-    // The checksum includes the low 32 bits of the file number, so a record from another file fails it.
+    // The checksum includes the low 32 bits of the file number, so a record from another file fails
+    // it.
     if check_sum(footer)? ^ (number & 0xffff_ffff) as u32 != stored_sum(footer)? {
         return None;
     }
@@ -228,7 +229,8 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
     let mut at = good + 1;
     let mut next_good = None;
     let mut last = BTreeMap::new();
-    // A good record begins with the high bytes of its length, which are zero for anything below 4 GiB.
+    // A good record begins with the high bytes of its length, which are zero for anything below 4
+    // GiB.
     while at + RECORD_HEADER < end {
         match record(data, at, number) {
             Some(found) => {
@@ -276,7 +278,8 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
         };
         let scan = file(row, *number, path)?;
         let bytes = match scan.rest {
-            // The disk filled up just after this file was created. If it is the only file, it may have been wiped instead.
+            // The disk filled up just after this file was created. If it is the only file, it may
+            // have been wiped instead.
             FileTail::Nothing if scan.bytes == 0 && follows(row, *number) => 0,
             FileTail::Nothing => continue,
             FileTail::Reserved => 0,
@@ -284,7 +287,8 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             FileTail::Damaged { .. } => return Err(file_damaged(&scan)),
         };
         if scan.good_bytes == 0 {
-            // The header is synced before the first record, so a longer file with a bad header is corrupt rather than torn.
+            // The header is synced before the first record, so a longer file with a bad header is
+            // corrupt rather than torn.
             if bytes as usize > FILE_HEADER {
                 return Err(file_damaged(&scan));
             }

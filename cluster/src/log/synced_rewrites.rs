@@ -1,8 +1,8 @@
 //! A file system wrapper that syncs each write to a rewrite file before the next one starts.
 //!
-//! raft-engine writes several records to such a file and syncs once at the end. That loses no data, because the old
-//! files are deleted afterwards, but a power cut could leave a bad record before good ones, which the log would report
-//! as damage.
+//! raft-engine writes several records to such a file and syncs once at the end. That loses no data,
+//! because the old files are deleted afterwards, but a power cut could leave a bad record before
+//! good ones, which the log would report as damage.
 
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 use std::io::{Result, Seek, SeekFrom, Write};

@@ -1,7 +1,8 @@
-//! The log's single writer. Everything that the groups submit during one write is batched into the next.
+//! The log's single writer. Everything that the groups submit during one write is batched into the
+//! next.
 //!
-//! It runs on its own thread in production and as a task in simulations, and notifies openraft when entries are
-//! durable.
+//! It runs on its own thread in production and as a task in simulations, and notifies openraft when
+//! entries are durable.
 
 use super::{LogStore, MetaKey, Op, StoreError};
 use crate::bugs::{self, Bug};
@@ -18,13 +19,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use tokio::sync::{Notify, oneshot, watch};
 
-/// The maximum size of a batch, unless a single change is larger. raft-engine limits a write to 2 GiB, which the entries of
-/// all groups together could exceed.
+/// The maximum size of a batch, unless a single change is larger. raft-engine limits a write to 2
+/// GiB, which the entries of all groups together could exceed.
 const GATHERED_BYTES: usize = 64 << 20;
 
 /// Whom to notify when a change is durable.
 pub(crate) enum OnDurable {
-    /// Notifies openraft of an append, and sets `durable` to `next`, the index after its last entry.
+    /// Notifies openraft of an append, and sets `durable` to `next`, the index after its last
+    /// entry.
     Flushed {
         callback: LogFlushed<TypeConfig>,
         durable: Arc<AtomicU64>,
@@ -39,7 +41,8 @@ impl OnDurable {
         match self {
             OnDurable::Flushed { callback, durable, next } => {
                 if result.is_ok() {
-                    // Notifications are in write order, so the latest value is correct. A truncation lowers it separately.
+                    // Notifications are in write order, so the latest value is correct. A
+                    // truncation lowers it separately.
                     durable.store(next, Ordering::Release);
                 }
                 callback.log_io_completed(
@@ -61,8 +64,8 @@ struct Change {
 #[derive(Default)]
 struct Queue {
     changes: VecDeque<Change>,
-    /// Each group's unsaved commit position. These are written with the next entries, or once the log has been idle for a
-    /// moment.
+    /// Each group's unsaved commit position. These are written with the next entries, or once the
+    /// log has been idle for a moment.
     marks: BTreeMap<GroupId, Vec<u8>>,
     /// Write the marks even if no entries are queued.
     write_marks: bool,
@@ -206,12 +209,14 @@ impl LogWriter {
         self.shared.queue.lock().marks.insert(group, mark);
     }
 
-    /// Discards a closed group's buffered commit position. Writing it after the group's deletion would resurrect the group.
+    /// Discards a closed group's buffered commit position. Writing it after the group's deletion
+    /// would resurrect the group.
     pub(crate) fn drop_mark(&self, group: GroupId) {
         self.shared.queue.lock().marks.remove(&group);
     }
 
-    /// Writes any buffered commit positions now, unless a write that will include them is already queued.
+    /// Writes any buffered commit positions now, unless a write that will include them is already
+    /// queued.
     pub(crate) fn write_marks(&self) {
         let mut queue = self.shared.queue.lock();
         if queue.state == WriterState::Open && !queue.marks.is_empty() && !queue.has_work() {
@@ -285,8 +290,8 @@ impl Shared {
             batch.ops.extend(change.ops);
             batch.done.push(change.done);
         }
-        // Add the commit positions only once the queue is drained, because they must not reach the disk before their
-        // entries.
+        // Add the commit positions only once the queue is drained, because they must not reach the
+        // disk before their entries.
         queue.write_marks = false;
         for (group, value) in std::mem::take(&mut queue.marks) {
             batch.ops.push(Op::Put { group, key: MetaKey::Committed, value });
@@ -301,8 +306,8 @@ impl Shared {
                 Err(()) => break,
                 Ok(None) => {
                     self.work.wait(&mut queue);
-                    // On a busy machine, waking this thread may have preempted one that is about to append for other
-                    // groups. Yield, so that those appends share this fsync.
+                    // On a busy machine, waking this thread may have preempted one that is about to
+                    // append for other groups. Yield, so that those appends share this fsync.
                     parking_lot::MutexGuard::unlocked(&mut queue, std::thread::yield_now);
                 }
                 Ok(Some(batch)) => {
@@ -422,7 +427,8 @@ mod tests {
     use bytes::Bytes;
     use std::time::Duration;
 
-    /// Queues five 30 MiB appends and a commit mark before the writer runs. Returns whether each append succeeded.
+    /// Queues five 30 MiB appends and a commit mark before the writer runs. Returns whether each
+    /// append succeeded.
     async fn queue_much(log: &Arc<SimLog>) -> Vec<bool> {
         let executor = Executor::Tasks { write_takes: Arc::new(|| Duration::from_millis(1)) };
         let failed = watch::Sender::new(None);

@@ -1,11 +1,13 @@
 //! Sends the commit index with the next append instead of in a separate message.
 //!
-//! openraft follows each entry with an empty append that carries only the commit index, and waits for the response
-//! before it sends the next entry. If the follower has just confirmed the same position, this module answers the notice
-//! locally, and sends it later only if no other append replaces it.
+//! openraft follows each entry with an empty append that carries only the commit index, and waits
+//! for the response before it sends the next entry. If the follower has just confirmed the same
+//! position, this module answers the notice locally, and sends it later only if no other append
+//! replaces it.
 //!
-//! Linearizable reads are not affected: openraft checks its leadership through new network clients, which have no earlier
-//! confirmation to answer from (0.9.25, `RaftCore::handle_check_is_leader_request`).
+//! Linearizable reads are not affected: openraft checks its leadership through new network clients,
+//! which have no earlier confirmation to answer from (0.9.25,
+//! `RaftCore::handle_check_is_leader_request`).
 
 use crate::types::{LogId, TypeConfig, Vote};
 use openraft::raft::AppendEntriesRequest;
@@ -13,10 +15,12 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// A commit notice is answered locally only if the follower accepted an append this recently. openraft treats the local
-/// response as a sign of life, so it may detect a dead follower this much later.
+/// A commit notice is answered locally only if the follower accepted an append this recently.
+/// openraft treats the local response as a sign of life, so it may detect a dead follower this much
+/// later.
 const CONFIRMED_WITHIN: Duration = Duration::from_millis(50);
-/// How long a commit notice waits for an append to replace it. Followers apply the last entry of a burst this much later.
+/// How long a commit notice waits for an append to replace it. Followers apply the last entry of a
+/// burst this much later.
 pub(crate) const DEFERRED_FOR: Duration = Duration::from_millis(20);
 
 /// An append that the follower has accepted.
@@ -39,8 +43,9 @@ impl CommitNotices {
         self.confirmed = Some(confirmed);
     }
 
-    /// Whether `rpc` only advances the commit index and may be sent later, which is allowed once per accepted append. In
-    /// either case, this cancels any deferred notice, since `rpc` supersedes it.
+    /// Whether `rpc` only advances the commit index and may be sent later, which is allowed once
+    /// per accepted append. In either case, this cancels any deferred notice, since `rpc`
+    /// supersedes it.
     pub(super) fn may_defer(&mut self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
         if let Some(replaced) = self.deferred.take() {
             replaced.abort();

@@ -1,5 +1,6 @@
-//! Balances the load by repeatedly moving a replica, or a shard's ownership, from the most loaded node to one that holds at
-//! least two fewer. If no direct move is possible, a chain of moves through other nodes is used.
+//! Balances the load by repeatedly moving a replica, or a shard's ownership, from the most loaded
+//! node to one that holds at least two fewer. If no direct move is possible, a chain of moves
+//! through other nodes is used.
 
 use super::places::{Places, Shard};
 use crate::id::NodeId;
@@ -20,16 +21,16 @@ enum Cost {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Step {
     cost: Cost,
-    /// The destination's and the source's positions in the shard's ring order. An early destination and a late source are
-    /// preferred.
+    /// The destination's and the source's positions in the shard's ring order. An early destination
+    /// and a late source are preferred.
     ranks: (usize, Reverse<usize>),
     shard: usize,
     from: NodeId,
     to: NodeId,
 }
 
-/// Balances the load by redirecting moves that are already planned. Adds new moves only if a node's load is still outside
-/// the tolerance.
+/// Balances the load by redirecting moves that are already planned. Adds new moves only if a node's
+/// load is still outside the tolerance.
 pub(super) fn level(places: &mut Places<'_, '_>) {
     even_out(places, Cost::Free);
     let tolerated = tolerated(places.loads.values().sum(), places.loads.len());
@@ -42,8 +43,8 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
     // The loop terminates, because each chain of moves reduces the sum of the squared loads.
     let mut stuck = BTreeSet::new();
     loop {
-        // Among equally loaded nodes, pick one that is the destination of a planned move, because redirecting that move
-        // costs nothing.
+        // Among equally loaded nodes, pick one that is the destination of a planned move, because
+        // redirecting that move costs nothing.
         let gaining: BTreeSet<&NodeId> = places.shards.iter().flat_map(Shard::added).collect();
         let Some((&from, _)) = places
             .loads
@@ -53,8 +54,8 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
         else {
             return;
         };
-        // A node that cannot shed load now is not tried again, since later moves between less loaded nodes cannot change
-        // that.
+        // A node that cannot shed load now is not tried again, since later moves between less
+        // loaded nodes cannot change that.
         if !path(places, from, limit).is_some_and(|steps| take(places, &steps)) {
             stuck.insert(from);
         }
@@ -71,7 +72,8 @@ fn cost(before: &[NodeId], from: NodeId, to: NodeId) -> Cost {
     }
 }
 
-/// Finds the shortest chain of moves from `start` to a node whose load is lower by at least two, by breadth-first search.
+/// Finds the shortest chain of moves from `start` to a node whose load is lower by at least two, by
+/// breadth-first search.
 fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>> {
     let is_end = |node: &NodeId| places.loads[node] + 2 <= places.loads[&start];
     places.loads.keys().find(|node| is_end(node))?;

@@ -1,5 +1,5 @@
-//! Chooses each shard's replicas, and then its preferred owner among them. Both go through the same steps: keep what
-//! may stay, place the rest in ring order, and even out the load.
+//! Chooses each shard's replicas, and then its preferred owner among them. Both go through the same
+//! steps: keep what may stay, place the rest in ring order, and even out the load.
 
 use super::level::level;
 use crate::id::{NodeId, ShardId};
@@ -7,7 +7,8 @@ use crate::layout::Layout;
 use crate::ring::{Ring, first_fit};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns each shard's voters, with the preferred owner first. The `fixed` shards stay as they are.
+/// Returns each shard's voters, with the preferred owner first. The `fixed` shards stay as they
+/// are.
 pub(super) fn assign(
     before: &Layout,
     ring: &Ring,
@@ -103,8 +104,8 @@ impl<'a, 'r> Places<'a, 'r> {
             for _ in places.shards[shard].nodes.len()..wanted {
                 let Shard { before, order, nodes, .. } = &places.shards[shard];
                 let mut candidates = ring.candidates(order, nodes);
-                // If the shard is losing its owner, the new replica may become the next one, so prefer nodes that own few
-                // shards.
+                // If the shard is losing its owner, the new replica may become the next one, so
+                // prefer nodes that own few shards.
                 if !nodes.contains(&before[0]) {
                     candidates.sort_by_key(|node| owned.get(node));
                 }
@@ -117,7 +118,8 @@ impl<'a, 'r> Places<'a, 'r> {
         places.shards
     }
 
-    /// The node to remove from a shard that has too many, or that needs room for a node in another zone.
+    /// The node to remove from a shard that has too many, or that needs room for a node in another
+    /// zone.
     fn surplus(&self, shard: usize, wanted: usize) -> Option<NodeId> {
         let shard = &self.shards[shard];
         let zones = |nodes: &[NodeId]| self.ring.zones_of(nodes).len();

@@ -65,7 +65,8 @@ impl Replica {
                             self.store.mark_corrupt(why);
                             state.full_next = true;
                         }
-                        // The machine's change tracking is now in an unknown state, so a delta would be unsafe.
+                        // The machine's change tracking is now in an unknown state, so a delta
+                        // would be unsafe.
                         CheckpointError::Machine(_) => state.full_next = true,
                         CheckpointError::History(_)
                         | CheckpointError::Store(_)
@@ -110,8 +111,8 @@ impl Replica {
         .await
     }
 
-    /// Runs `work` where blocking is allowed. A store that never answers stops the host: the next checkpoint of any group
-    /// would wait for it.
+    /// Runs `work` where blocking is allowed. A store that never answers stops the host: the next
+    /// checkpoint of any group would wait for it.
     pub(super) async fn on_store<T: Send + 'static>(
         &self,
         what: &str,
@@ -133,8 +134,9 @@ impl Replica {
         }
     }
 
-    /// Deletes the generations that the latest checkpoint does not use. This is safe once that checkpoint is published,
-    /// because older ones get no new readers and existing readers hold pins.
+    /// Deletes the generations that the latest checkpoint does not use. This is safe once that
+    /// checkpoint is published, because older ones get no new readers and existing readers hold
+    /// pins.
     pub(crate) async fn delete_old(&self) {
         let Some(manifest) = self.state.lock().manifest.clone() else {
             return;
@@ -168,7 +170,8 @@ impl Replica {
             last_membership: manifest.stored_membership(),
             snapshot_id: format!("{}-{}-{number}", self.group.0, shown(manifest.log_id())),
         };
-        // Pin before releasing the state lock, so that a newer checkpoint cannot delete these generations first.
+        // Pin before releasing the state lock, so that a newer checkpoint cannot delete these
+        // generations first.
         let pin = self.pins.hold(manifest.generations.iter().map(|g| g.number));
         let handle = SnapshotHandle {
             manifest: Some(manifest),
@@ -191,7 +194,8 @@ impl Replica {
     }
 }
 
-/// Writes the state captured in `cut` as a checkpoint, and reports the outcome through [`Cut::done`].
+/// Writes the state captured in `cut` as a checkpoint, and reports the outcome through
+/// [`Cut::done`].
 fn write_cut(
     store: &dyn CheckpointStore,
     pins: &Pins,

@@ -1,5 +1,5 @@
-//! Adapts [`Replica`] to openraft's state machine interface for applying entries and for building and installing
-//! snapshots.
+//! Adapts [`Replica`] to openraft's state machine interface for applying entries and for building
+//! and installing snapshots.
 
 use super::{RETRY_AFTER, Replica};
 use crate::checkpoint;
@@ -26,8 +26,9 @@ pub struct StateMachine {
 }
 
 impl StateMachine {
-    /// Installs a snapshot in the state machine and the store. Store errors are retried until the group closes, because a
-    /// partly restored machine must not run, and a group that fails stays closed until the node restarts.
+    /// Installs a snapshot in the state machine and the store. Store errors are retried until the
+    /// group closes, because a partly restored machine must not run, and a group that fails stays
+    /// closed until the node restarts.
     async fn take_over(
         &self,
         snapshot: Arc<SnapshotHandle>,
@@ -42,7 +43,8 @@ impl StateMachine {
                 let store = &*of.store;
                 let pins = &of.pins;
                 if snapshot.own {
-                    // Restore first, so that a manifest is written only for a snapshot that the machine accepts.
+                    // Restore first, so that a manifest is written only for a snapshot that the
+                    // machine accepts.
                     of.restore(&manifest).map_err(CheckpointError::from)?;
                     checkpoint::finish(store, of.group, &manifest)?;
                     return Ok(manifest);
@@ -66,7 +68,8 @@ impl StateMachine {
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
-        // Usually a completed checkpoint only needs reporting to openraft. Otherwise, write one now.
+        // Usually a completed checkpoint only needs reporting to openraft. Otherwise, write one
+        // now.
         let unreported = {
             let state = self.replica.state.lock();
             state.manifest.as_ref().and_then(Covering::log_id) > state.reported
@@ -99,7 +102,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let replica = &*self.replica;
         replica.wait_for_room().await;
         let (replies, applied) = {
-            // Checkpoints capture the state under this lock, so they never see a partly applied entry.
+            // Checkpoints capture the state under this lock, so they never see a partly applied
+            // entry.
             let mut state = replica.state.lock();
             let mut replies = Vec::new();
             for entry in entries {
@@ -137,7 +141,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     if !*replica.ending.borrow() {
                         let why = format!("cannot install a snapshot of {}: {e}", replica.group);
                         *replica.broken.lock() = Some(why);
-                        // Unblock the log's purge, which would otherwise wait for this snapshot forever.
+                        // Unblock the log's purge, which would otherwise wait for this snapshot
+                        // forever.
                         replica.end();
                     }
                     snapshot_error(&e)

@@ -1,4 +1,5 @@
-//! A simulated checkpoint store. A crash keeps an arbitrary subset of the unflushed writes, some of them torn.
+//! A simulated checkpoint store. A crash keeps an arbitrary subset of the unflushed writes, some of
+//! them torn.
 
 use super::Dice;
 use crate::checkpoint::{CheckpointStore, EachChunk, StoreFault};
@@ -92,7 +93,8 @@ impl SimCheckpoints {
         state.fail_after = None;
     }
 
-    /// Makes changes and flushes fail, after `calls` more have succeeded, until the next crash or [`SimCheckpoints::heal`].
+    /// Makes changes and flushes fail, after `calls` more have succeeded, until the next crash or
+    /// [`SimCheckpoints::heal`].
     pub fn fail_after(&self, calls: u64) {
         self.state.lock().fail_after = Some(calls);
     }

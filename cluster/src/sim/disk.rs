@@ -19,7 +19,8 @@ pub enum Fault {
     SlowSync(Duration),
 }
 
-/// A file system for [`crate::open_log`] whose faults are set while it is in use. Clones are the same disk.
+/// A file system for [`crate::open_log`] whose faults are set while it is in use. Clones are the
+/// same disk.
 #[derive(Debug, Clone, Default)]
 pub struct FaultyDisk {
     fault: Arc<Mutex<Fault>>,

@@ -26,7 +26,8 @@ pub struct Intercepted<M, I> {
     pub interceptor: I,
 }
 
-// Every method must be forwarded. Falling back to a trait default would bypass the real machine's implementation.
+// Every method must be forwarded. Falling back to a trait default would bypass the real machine's
+// implementation.
 #[deny(clippy::missing_trait_methods)]
 impl<M: Machine, I: Interceptor> Machine for Intercepted<M, I> {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {

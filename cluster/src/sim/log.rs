@@ -94,7 +94,8 @@ fn deletes_replica(op: &Op) -> bool {
     matches!(op, Op::Clean { .. } | Op::Put { key: MetaKey::Forgetting, .. })
 }
 
-/// A log on a simulated disk. To simulate a restart, drop its host, call [`SimLog::crash`] and open a new host on it.
+/// A log on a simulated disk. To simulate a restart, drop its host, call [`SimLog::crash`] and open
+/// a new host on it.
 #[derive(Debug, Default)]
 pub struct SimLog {
     state: Mutex<State>,
@@ -111,8 +112,9 @@ impl SimLog {
         SimLog { state: Mutex::new(state) }
     }
 
-    /// Undoes the latest `count` durable writes of a [damageable](SimLog::damageable) log that is not in
-    /// use. It stops at the deletion of a replica, whose checkpoints and history could not come back.
+    /// Undoes the latest `count` durable writes of a [damageable](SimLog::damageable) log that is
+    /// not in use. It stops at the deletion of a replica, whose checkpoints and history could not
+    /// come back.
     pub fn lose_writes(&self, count: u64) {
         let mut state = self.state.lock();
         let Some(mut journal) = state.journal.replace(Vec::new()) else {

@@ -1,6 +1,7 @@
 //! Receives a snapshot from the leader.
 //!
-//! The replica is unchanged until the whole snapshot is durable, at which point openraft installs it.
+//! The replica is unchanged until the whole snapshot is durable, at which point openraft installs
+//! it.
 
 use crate::error::CheckpointError;
 use crate::format::{self, Covering};
@@ -77,7 +78,8 @@ async fn receive_all(
         proto::SnapshotWanted { history_upto: history.map(|at| format::position(&at.into())) };
     let gone = |_| "the leader is gone".to_owned();
     answers.send(SnapshotAnswer::Wanted(wanted)).await.map_err(gone)?;
-    // This replica cannot own the group until its state is complete, so an election would only disrupt the leader.
+    // This replica cannot own the group until its state is complete, so an election would only
+    // disrupt the leader.
     let _quiet = group.hold_back();
     let mut received = replica.clone().begin_received().await.map_err(|e| e.to_string())?;
     let mut taken = 0_u64;

@@ -51,7 +51,8 @@ impl PartStream {
 
     /// Sends one part as soon as the rate limit and the receiver allow.
     async fn send(&mut self, part: SnapshotPart, bytes: usize) -> Result<(), Ended> {
-        // The limit applies to the average since the start, so the sender can catch up after a pause.
+        // The limit applies to the average since the start, so the sender can catch up after a
+        // pause.
         let due = self.sent_bytes as f64 / self.bytes_per_second.max(1) as f64;
         let due = self.begun + Duration::from_secs_f64(due.min(86_400.0));
         self.sent_bytes += bytes as u64;
@@ -99,8 +100,8 @@ impl PartStream {
     }
 }
 
-/// Sends `snapshot` to `target`, and returns the target's vote once it has installed the snapshot or is already past it.
-/// `within` is the timeout for each step.
+/// Sends `snapshot` to `target`, and returns the target's vote once it has installed the snapshot
+/// or is already past it. `within` is the timeout for each step.
 pub(crate) async fn send(
     transport: &dyn Transport,
     group: GroupId,

@@ -1,5 +1,5 @@
-//! Tracks which process is admitted as each node. Raft is safe only if a single process with a single history votes
-//! under each ID, so frames pass only between admitted processes.
+//! Tracks which process is admitted as each node. Raft is safe only if a single process with a
+//! single history votes under each ID, so frames pass only between admitted processes.
 
 use crate::id::NodeId;
 use parking_lot::RwLock;
@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 /// Why a greeting is not accepted.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GreetingError {
-    /// The sender's process has not been admitted under its node ID yet, which is normal just after a node starts.
+    /// The sender's process has not been admitted under its node ID yet, which is normal just after
+    /// a node starts.
     #[error("the two processes have not been introduced yet")]
     NotAdmitted,
     #[error("{0}")]
@@ -36,7 +37,8 @@ impl Admission {
         self.admitted.write().insert(node, start);
     }
 
-    /// Whether the process with ID `start` may act as `node`. Earlier releases have no process ID and are always admitted.
+    /// Whether the process with ID `start` may act as `node`. Earlier releases have no process ID
+    /// and are always admitted.
     pub fn admits(&self, node: NodeId, start: u64) -> bool {
         self.own == 0 || start == 0 || self.admitted.read().get(&node) == Some(&start)
     }

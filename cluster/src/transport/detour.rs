@@ -1,6 +1,7 @@
 //! Routes the connections to a peer through a third node while the direct link is down.
 //!
-//! A detour tunnels whole connections, so it applies to replication, snapshots and forwarded requests alike.
+//! A detour tunnels whole connections, so it applies to replication, snapshots and forwarded
+//! requests alike.
 
 use super::link::{Link, until};
 use super::peers::TransportShared;
@@ -11,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How often a link is checked. Peers are probed twice in this time, so a working link should never be silent for this
-/// long.
+/// How often a link is checked. Peers are probed twice in this time, so a working link should never
+/// be silent for this long.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// A detour ends after this many successful direct connections in a row.
 const RECOVERED_AFTER: u32 = 3;
@@ -27,7 +28,8 @@ struct Watcher {
     link: Arc<Link>,
     /// The link's count of responses when it was last checked.
     responses: u64,
-    /// An offset into the list of possible relays, advanced so that successive checks try different peers.
+    /// An offset into the list of possible relays, advanced so that successive checks try different
+    /// peers.
     turn: usize,
 }
 
@@ -66,8 +68,8 @@ impl Watcher {
         self.shared.book.borrow().get(&node).cloned()
     }
 
-    /// Returns up to [`CANDIDATES`] directly connected peers that could relay traffic to `self.to`, with their addresses.
-    /// Successive calls rotate through such peers.
+    /// Returns up to [`CANDIDATES`] directly connected peers that could relay traffic to `self.to`,
+    /// with their addresses. Successive calls rotate through such peers.
     fn candidates(&mut self) -> Vec<(NodeId, String)> {
         let links = self.shared.links.lock().clone();
         let mut found: Vec<_> = links
@@ -82,7 +84,8 @@ impl Watcher {
         found
     }
 
-    /// Returns a route if the peer can be reached only indirectly, and the sender that keeps its tunnels open.
+    /// Returns a route if the peer can be reached only indirectly, and the sender that keeps its
+    /// tunnels open.
     async fn find_route(&mut self) -> Option<(Route, watch::Sender<bool>)> {
         let address = self.address(self.to)?;
         let dialer = self.shared.dialer.clone();
@@ -95,8 +98,8 @@ impl Watcher {
             };
             let route = Route { via, opening, closed };
             if dialer.can_connect(&address, Some(&route)).await {
-                // Blame the link only if the relay works both before and after a failed direct attempt. Otherwise the peer
-                // itself may just be starting, stopping or slow.
+                // Blame the link only if the relay works both before and after a failed direct
+                // attempt. Otherwise the peer itself may just be starting, stopping or slow.
                 let is_cut = !dialer.can_connect(&address, None).await
                     && dialer.can_connect(&address, Some(&route)).await
                     && self.is_silent();
@@ -119,8 +122,8 @@ impl Watcher {
         let mut successes = 0;
         while successes < RECOVERED_AFTER && self.address(self.to).as_ref() == Some(address) {
             tokio::time::sleep(CHECK_EVERY).await;
-            // Routes are keyed by address. A lost node and its replacement can share one, so the watcher for the other node
-            // ID may have removed this route.
+            // Routes are keyed by address. A lost node and its replacement can share one, so the
+            // watcher for the other node ID may have removed this route.
             if !dialer.has_route(address) {
                 break;
             }

@@ -39,8 +39,8 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Creates a dialer, ignoring the node and cluster IDs in `cfg`. With TLS, this needs a tokio runtime and fails if the
-    /// certificates are unusable.
+    /// Creates a dialer, ignoring the node and cluster IDs in `cfg`. With TLS, this needs a tokio
+    /// runtime and fails if the certificates are unusable.
     pub fn new(cfg: &PeerConfig) -> Result<Dialer, OpenError> {
         let keys = cfg.tls.as_ref().map(Keys::open).transpose()?;
         Ok(Dialer {
@@ -56,8 +56,8 @@ impl Dialer {
         self.keys.as_ref()
     }
 
-    /// Returns a channel to `address` (host:port) that connects lazily and reconnects automatically. Must be called within
-    /// a tokio runtime.
+    /// Returns a channel to `address` (host:port) that connects lazily and reconnects
+    /// automatically. Must be called within a tokio runtime.
     pub fn channel_to(&self, address: &str) -> Result<Channel, AddressError> {
         let endpoint = self.endpoint(address)?;
         Ok(endpoint.connect_with_connector_lazy(tower::service_fn(self.opening(address))))
@@ -73,7 +73,8 @@ impl Dialer {
             .map_err(|e| format!("connecting to {address} failed: {}", chain(&e)))
     }
 
-    /// Makes new connections to `address` go through the relay in `route`, or directly if it is `None`.
+    /// Makes new connections to `address` go through the relay in `route`, or directly if it is
+    /// `None`.
     pub(super) fn set_route(&self, address: &str, route: Option<Route>) {
         let mut routes = self.routes.lock();
         match route {
@@ -109,9 +110,11 @@ impl Dialer {
         let opened = tokio::time::timeout(within, async move {
             let falls_back = self.allows_plain && self.keys.is_some();
             match self.attempt(self.keys.as_deref(), &uri, route.clone()).await {
-                // Don't fall back to plaintext: a refused connection says nothing about whether the peer uses TLS.
+                // Don't fall back to plaintext: a refused connection says nothing about whether the
+                // peer uses TLS.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
-                // Retry in plaintext. If that fails too, report the TLS error, which is more informative.
+                // Retry in plaintext. If that fails too, report the TLS error, which is more
+                // informative.
                 Err(error) if falls_back => {
                     self.attempt(None, &uri, route).await.map_err(|_| error)
                 }
@@ -147,7 +150,8 @@ impl Dialer {
             Some(keys) => {
                 let stream = keys.connect(host, wire).await?;
                 let probed = probe(Wire::Layered(Box::new(stream))).await;
-                // With TLS 1.3, the other side's objections to this node's certificate arrive only now.
+                // With TLS 1.3, the other side's objections to this node's certificate arrive only
+                // now.
                 probed.map_err(|e| keys.explain(&e))?
             }
         };

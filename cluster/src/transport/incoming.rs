@@ -19,7 +19,8 @@ use tonic::transport::server::Connected;
 
 /// The start of the HTTP/2 preface, which identifies a plaintext client.
 const PREFACE: &[u8] = b"PRI";
-/// The HTTP/2 response to a plaintext client: empty SETTINGS, then GOAWAY with `INADEQUATE_SECURITY` and an explanation.
+/// The HTTP/2 response to a plaintext client: empty SETTINGS, then GOAWAY with
+/// `INADEQUATE_SECURITY` and an explanation.
 const SETTINGS: &[u8] = b"\0\0\0\x04\0\0\0\0\0";
 const GO_AWAY: &[u8] = b"\x07\0\0\0\0\0\0\0\0\0\0\0\0\x0c";
 const WANTS_TLS: &[u8] = b"this peer port wants TLS, and certificates of both sides";
@@ -123,7 +124,8 @@ async fn say_why(mut stream: TcpStream) {
     let length = u32::try_from(8 + WANTS_TLS.len()).unwrap_or(u32::MAX);
     let length = length.to_be_bytes();
     let answer = [SETTINGS, &length[1..], GO_AWAY, WANTS_TLS].concat();
-    // Drain the client's data, because closing a socket with unread bytes would discard the response.
+    // Drain the client's data, because closing a socket with unread bytes would discard the
+    // response.
     if stream.write_all(&answer).await.is_ok() && stream.shutdown().await.is_ok() {
         let mut rest = stream.take(HEARD_OUT_BYTES);
         drop(tokio::io::copy(&mut rest, &mut tokio::io::sink()).await);

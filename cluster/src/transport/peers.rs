@@ -55,17 +55,20 @@ pub struct PeerConfig {
     pub serving_frames: usize,
     /// The maximum number of incoming connections.
     pub connections: usize,
-    /// The maximum number of concurrent streams and calls per connection. Further calls wait on the client.
+    /// The maximum number of concurrent streams and calls per connection. Further calls wait on the
+    /// client.
     pub streams: u32,
     /// The timeout for connecting and exchanging greetings.
     pub connect_within: Duration,
     /// The minimum reconnection backoff.
     pub retry_min: Duration,
-    /// The maximum backoff. It must be short, so that a restarted node hears from its leader before it stands for election.
+    /// The maximum backoff. It must be short, so that a restarted node hears from its leader before
+    /// it stands for election.
     pub retry_max: Duration,
     /// Enables mutual TLS on every connection.
     pub tls: Option<PeerTls>,
-    /// With `tls`, also accepts connections without it, and falls back to them. This lets nodes switch one at a time.
+    /// With `tls`, also accepts connections without it, and falls back to them. This lets nodes
+    /// switch one at a time.
     pub allows_plain: bool,
     /// The interval and timeout of keep-alive pings.
     pub keep_alive: Duration,
@@ -142,7 +145,8 @@ impl PeerConfig {
 pub(super) struct Greeting;
 
 impl Greeting {
-    /// Checks that the sender is an admitted peer, and is node `expected` if that is given. Returns its ID.
+    /// Checks that the sender is an admitted peer, and is node `expected` if that is given. Returns
+    /// its ID.
     pub(super) fn check(
         hello: Option<&Hello>,
         cfg: &PeerConfig,
@@ -241,7 +245,8 @@ impl Drop for PeerTransport {
 }
 
 impl PeerTransport {
-    /// Binds the peer port. Requests are served only once a host is opened with it. Must be called within a tokio runtime.
+    /// Binds the peer port. Requests are served only once a host is opened with it. Must be called
+    /// within a tokio runtime.
     ///
     /// # Errors
     /// The settings are invalid, the certificates are unusable, or the address cannot be bound.
@@ -253,7 +258,8 @@ impl PeerTransport {
         PeerTransport::on(cfg, listener)
     }
 
-    /// Uses an existing listener instead of `cfg.listen`, for a node that must announce its port before it has an ID.
+    /// Uses an existing listener instead of `cfg.listen`, for a node that must announce its port
+    /// before it has an ID.
     ///
     /// # Errors
     /// If the settings are invalid, or the certificates or socket are unusable.
@@ -278,8 +284,8 @@ impl PeerTransport {
         }))
     }
 
-    /// Adds `routes` to the peer port, replacing any added earlier. Call this before opening the host. These services
-    /// require no greeting, and set their own message size limits.
+    /// Adds `routes` to the peer port, replacing any added earlier. Call this before opening the
+    /// host. These services require no greeting, and set their own message size limits.
     pub fn serve_also(&self, routes: Routes) {
         if self.listener.lock().is_none() {
             tracing::error!("ignoring services that were added after the transport started");
@@ -288,8 +294,9 @@ impl PeerTransport {
         *self.routes.lock() = routes;
     }
 
-    /// Returns the shared channel to a node's additional services. It connects lazily, reconnects automatically, and is
-    /// replaced when the node's address changes. Its flow control is independent of Raft traffic.
+    /// Returns the shared channel to a node's additional services. It connects lazily, reconnects
+    /// automatically, and is replaced when the node's address changes. Its flow control is
+    /// independent of Raft traffic.
     ///
     /// # Errors
     /// `Unreachable`, if the node's address is unknown or invalid.
@@ -326,8 +333,8 @@ impl PeerTransport {
         self.address
     }
 
-    /// Sets or clears a node's address (host:port), closing any stream to the old one. Connects immediately, so that a
-    /// restarted node hears from its leaders sooner.
+    /// Sets or clears a node's address (host:port), closing any stream to the old one. Connects
+    /// immediately, so that a restarted node hears from its leaders sooner.
     pub fn set_address(&self, node: NodeId, address: Option<String>) {
         let known = address.is_some();
         self.shared.book.send_if_modified(|book| match address {
@@ -419,7 +426,8 @@ impl Transport for PeerTransport {
             let unreachable = |why: String| TransportError::Unreachable { node: to, why };
             let address =
                 address.ok_or_else(|| unreachable("its address is unknown".to_owned()))?;
-            // Use a separate connection, so that a snapshot does not share flow control with Raft traffic.
+            // Use a separate connection, so that a snapshot does not share flow control with Raft
+            // traffic.
             let connecting = link::connect(&cfg, &dialer, &address);
             let mut client = match tokio::time::timeout(cfg.connect_within, connecting).await {
                 Ok(connected) => connected.map_err(unreachable)?,

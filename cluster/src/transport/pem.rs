@@ -15,7 +15,8 @@ use x509_cert::der::Decode as _;
 
 /// How often the files are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
-/// The delay before the extra check that follows a failed handshake, which limits how often such checks run.
+/// The delay before the extra check that follows a failed handshake, which limits how often such
+/// checks run.
 const CHECK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// The maximum size of a file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -33,7 +34,8 @@ pub struct TlsFigures {
     pub ca_expires: Option<u64>,
 }
 
-/// Reads files and remembers their contents, so that a change can be detected. Its errors name the file.
+/// Reads files and remembers their contents, so that a change can be detected. Its errors name the
+/// file.
 #[derive(Default)]
 pub struct Reader {
     contents: Vec<Vec<u8>>,

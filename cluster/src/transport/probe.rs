@@ -1,7 +1,7 @@
 //! Sends the HTTP/2 preface before a new connection is used.
 //!
-//! The peer's first response reveals a mismatch in TLS, certificates or protocol. Detecting it here gives a clear
-//! connection error instead of an interrupted call later.
+//! The peer's first response reveals a mismatch in TLS, certificates or protocol. Detecting it here
+//! gives a clear connection error instead of an interrupted call later.
 
 use super::wire::Wire;
 use std::io;
@@ -19,8 +19,8 @@ const GO_AWAY_NUMBERS: usize = 8;
 /// The largest GOAWAY payload that is read.
 const MAX_WORDS: usize = 1024;
 
-/// A connection whose preface has already been sent. It discards the HTTP/2 client's own preface, and replays the response
-/// that the probe consumed.
+/// A connection whose preface has already been sent. It discards the HTTP/2 client's own preface,
+/// and replays the response that the probe consumed.
 pub(super) struct ProbedConnection {
     wire: Wire,
     unsaid: usize,

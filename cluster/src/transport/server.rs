@@ -130,8 +130,8 @@ impl Server {
                 }
             };
             if answered.is_some() && !running.is_empty() {
-                // One log write completes the appends of several groups. Yield, so that their responses can share a
-                // message.
+                // One log write completes the appends of several groups. Yield, so that their
+                // responses can share a message.
                 tokio::task::yield_now().await;
             }
             let mut frames: Vec<Frame> = answered.into_iter().collect();
@@ -175,7 +175,8 @@ impl Server {
             }
         };
         let mut hello = Some(self.shared.cfg.greeting(from));
-        // Each future owns its channel end, so that nothing blocks on an unread channel after the sender disconnects.
+        // Each future owns its channel end, so that nothing blocks on an unread channel after the
+        // sender disconnects.
         let saying = async move {
             while let Some(answer) = replies.recv().await {
                 let message = AnswerMessage { hello: hello.take(), answer: Some(answer) };
@@ -186,7 +187,8 @@ impl Server {
         };
         tokio::select! {
             () = until(&mut ended) => {}
-            // Keep running after the last part has arrived, because the final response still has to be sent.
+            // Keep running after the last part has arrived, because the final response still has to
+            // be sent.
             () = async { reading.await; std::future::pending().await } => {}
             // Once the snapshot is installed or rejected, further parts are irrelevant.
             ((), ()) = async { tokio::join!(taking, saying) } => {}
@@ -222,7 +224,8 @@ impl Peers for Server {
         let hello = PeerMessage { hello: Some(self.shared.cfg.greeting(from)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(Ok(hello)));
-        // The peer is evidently running, so retry the outgoing link to it without waiting for the backoff.
+        // The peer is evidently running, so retry the outgoing link to it without waiting for the
+        // backoff.
         if let Some(link) = self.shared.links.lock().get(&from) {
             link.nudge();
         }

@@ -1,7 +1,7 @@
 //! Mutual TLS between nodes, with a single certificate authority.
 //!
-//! The files are reloaded periodically, so certificates can be renewed without a restart. Certificates are not tied to
-//! node IDs: any certificate from the authority is accepted.
+//! The files are reloaded periodically, so certificates can be renewed without a restart.
+//! Certificates are not tied to node IDs: any certificate from the authority is accepted.
 
 pub use super::pem::TlsFigures;
 
@@ -17,12 +17,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-/// The PEM files for TLS. They are checked every 5 s and after a failed handshake. Changes apply to new connections, and
-/// invalid files are logged and ignored.
+/// The PEM files for TLS. They are checked every 5 s and after a failed handshake. Changes apply to
+/// new connections, and invalid files are logged and ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerTls {
-    /// This node's certificate and any intermediates. It must allow both client and server authentication, and be valid for
-    /// the host in this node's address.
+    /// This node's certificate and any intermediates. It must allow both client and server
+    /// authentication, and be valid for the host in this node's address.
     pub cert: PathBuf,
     /// Its private key.
     pub key: PathBuf,

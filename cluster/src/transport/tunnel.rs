@@ -1,5 +1,5 @@
-//! Carries the bytes of a connection through a third node. TLS and the greeting still run between the two ends, so the
-//! node in the middle cannot speak for either of them.
+//! Carries the bytes of a connection through a third node. TLS and the greeting still run between
+//! the two ends, so the node in the middle cannot speak for either of them.
 
 use super::dial::{Dialer, reason};
 use super::link::until;
@@ -48,7 +48,8 @@ pub(super) fn open(direct: Dialer, route: Route) -> BoxFuture<'static, io::Resul
     })
 }
 
-/// The relay's side of a tunnel: writes `incoming` to `destination`, and returns a stream of the data that it sends back.
+/// The relay's side of a tunnel: writes `incoming` to `destination`, and returns a stream of the
+/// data that it sends back.
 pub(super) fn join(
     destination: tokio::net::TcpStream,
     incoming: Streaming<TunnelPart>,

@@ -1,5 +1,5 @@
-//! A toy state machine that records how often each text was applied and at which log position. Its history survives
-//! restarts.
+//! A toy state machine that records how often each text was applied and at which log position. Its
+//! history survives restarts.
 
 use bytes::Bytes;
 use parking_lot::Mutex;

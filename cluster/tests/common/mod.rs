@@ -1,4 +1,5 @@
-//! Helpers for tests and benchmarks: a toy state machine ([`ledger`]), and hosts and groups that run it.
+//! Helpers for tests and benchmarks: a toy state machine ([`ledger`]), and hosts and groups that
+//! run it.
 
 #![allow(dead_code, unused_imports)] // the benches use a part
 
@@ -101,7 +102,8 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Runs `run` in its own runtime and then drops the runtime with all its tasks, which simulates killing the process.
+/// Runs `run` in its own runtime and then drops the runtime with all its tasks, which simulates
+/// killing the process.
 pub fn killed<T>(run: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

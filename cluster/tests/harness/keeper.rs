@@ -1,4 +1,5 @@
-//! A ledger that also keeps a history of applied lines, persists it at each checkpoint and sends it with snapshots.
+//! A ledger that also keeps a history of applied lines, persists it at each checkpoint and sends it
+//! with snapshots.
 
 use bytes::Bytes;
 use parking_lot::Mutex;

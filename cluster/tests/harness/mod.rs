@@ -1,4 +1,5 @@
-//! Several nodes in one process, each with its own runtime, folder and sockets, so that one can be killed.
+//! Several nodes in one process, each with its own runtime, folder and sockets, so that one can be
+//! killed.
 
 mod keeper;
 mod wires;
@@ -46,7 +47,8 @@ pub struct World {
     pub nodes: BTreeMap<NodeId, Node>,
     pub wires: Wires,
     parts: BTreeMap<NodeId, Part>,
-    /// Nodes started from now on reject the history piece with this index once, which interrupts a snapshot.
+    /// Nodes started from now on reject the history piece with this index once, which interrupts a
+    /// snapshot.
     pub refuse: u64,
     /// The TLS settings for nodes that start from now on.
     pub tls: Option<PeerTls>,
@@ -279,8 +281,8 @@ pub fn peer_config(node: NodeId) -> PeerConfig {
     }
 }
 
-/// Runs an async test, and then drops its nodes outside the runtime, because tokio forbids dropping their runtimes in async
-/// code.
+/// Runs an async test, and then drops its nodes outside the runtime, because tokio forbids dropping
+/// their runtimes in async code.
 pub fn world(run: impl AsyncFnOnce(&mut World)) {
     let driver = driver();
     let mut world = World::new();

@@ -1,4 +1,5 @@
-//! The test network: a TCP proxy for each ordered pair of nodes, which can pause traffic in either direction.
+//! The test network: a TCP proxy for each ordered pair of nodes, which can pause traffic in either
+//! direction.
 
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;

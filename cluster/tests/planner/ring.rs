@@ -6,12 +6,14 @@ use sojourn_cluster::layout::Layout;
 use sojourn_cluster::planner::{PlanNode, Standing};
 use sojourn_cluster::ring::{Ring, RingNode, VIRTUAL_NODES};
 
-/// The layouts that the planner of 0.3.0 produced for [`memberships`]. Each paragraph starts with the number of shards and
-/// the pattern of zones. Each further line is a layout, with a word per shard and one of [`DIGITS`] per voter.
+/// The layouts that the planner of 0.3.0 produced for [`memberships`]. Each paragraph starts with
+/// the number of shards and the pattern of zones. Each further line is a layout, with a word per
+/// shard and one of [`DIGITS`] per voter.
 const RELEASED: &str = include_str!("layouts-0.3.0.txt");
 const DIGITS: &str = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/// The active nodes of a cluster that grows from 1 to 64, shrinks to 1 in a scattered order, and then changes in leaps.
+/// The active nodes of a cluster that grows from 1 to 64, shrinks to 1 in a scattered order, and
+/// then changes in leaps.
 fn memberships() -> impl Iterator<Item = Vec<NodeId>> {
     let first = |count| (1..=count).collect::<Vec<NodeId>>();
     let shrinking = (2..=64).map(|from| (from..=64).map(|n| n * 27 % 64 + 1).collect());
@@ -43,7 +45,8 @@ fn released_changes() -> Vec<(Layout, Vec<PlanNode>, Layout)> {
     changes
 }
 
-/// For replicas and for owners: how many moved, and the gap between the fullest node and the emptiest.
+/// For replicas and for owners: how many moved, and the gap between the fullest node and the
+/// emptiest.
 fn costs(before: &Layout, nodes: &[PlanNode], after: &Layout) -> [[usize; 2]; 2] {
     let copied = |shard| {
         after.voters(shard).iter().filter(move |voter| !before.voters(shard).contains(voter))
@@ -79,8 +82,8 @@ fn balance_and_movement_are_no_worse_than_in_0_3_0() {
             released_owners[measure] += then[1][measure];
         }
     }
-    // An owner must be one of the replicas, so equally good choices of replicas can favour either planner in one change.
-    // In total, no more owners move, and their balance is no worse.
+    // An owner must be one of the replicas, so equally good choices of replicas can favour either
+    // planner in one change. In total, no more owners move, and their balance is no worse.
     assert!(
         owners[0] <= released_owners[0] && owners[1] <= released_owners[1],
         "{owners:?}, previously {released_owners:?}"
@@ -117,8 +120,8 @@ fn a_node_is_skipped_only_when_it_has_its_share() {
         let ring = ring(&all);
         all.push(node(99, "z1", Standing::Draining));
         let layout = planned(&Layout::alone(256, 99).unwrap(), &all).target;
-        // Nodes fill up only near the end, so most shards should get their first three nodes on the ring. A planner that
-        // ignored the ring would match at most one shard in four.
+        // Nodes fill up only near the end, so most shards should get their first three nodes on the
+        // ring. A planner that ignored the ring would match at most one shard in four.
         let on_first_three = shards(&layout).filter(|shard| {
             ring.order(*shard)[..3].iter().all(|node| layout.voters(*shard).contains(node))
         });

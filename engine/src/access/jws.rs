@@ -1,6 +1,6 @@
-//! The checks of JSON Web Tokens that logins and hooks share: form, signature and lifetime (RFC 7515, 7517, 7518 and 7519).
-//! Callers decide which algorithms they allow, and check the other claims. Errors refer to the token as "it", so that callers
-//! can add their own prefix.
+//! The checks of JSON Web Tokens that logins and hooks share: form, signature and lifetime (RFC
+//! 7515, 7517, 7518 and 7519). Callers decide which algorithms they allow, and check the other
+//! claims. Errors refer to the token as "it", so that callers can add their own prefix.
 
 #[cfg(test)]
 mod tests;
@@ -33,7 +33,8 @@ impl<'a> Jwt<'a> {
             return Err("it is encrypted; turn off token encryption at its issuer");
         }
         let token = Jwt::split(token).ok_or("it is not a JSON Web Token")?;
-        // Any `crit` header is an error: we support no extensions, and RFC 7515 forbids an empty list.
+        // Any `crit` header is an error: we support no extensions, and RFC 7515 forbids an empty
+        // list.
         if token.header.contains_key("crit") {
             return Err("its header requires an unsupported extension (`crit`)");
         }
@@ -56,7 +57,8 @@ impl<'a> Jwt<'a> {
         self.header.get("alg").and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Checks the claims `exp` and, if present, `nbf`, which may be up to `start_skew` ahead of `now`. All times are in seconds.
+    /// Checks the claims `exp` and, if present, `nbf`, which may be up to `start_skew` ahead of
+    /// `now`. All times are in seconds.
     ///
     /// # Errors
     /// The token is not valid at this time, has no expiry, or has a time that is not a number.
@@ -102,8 +104,8 @@ impl<'a> Jwt<'a> {
         !secret.is_empty() && hmac::verify(&key, self.signed, &self.signature).is_ok()
     }
 
-    /// Whether the token was signed with the private half of this JSON Web Key. A key that is malformed, has another ID
-    /// or is meant for another purpose verifies nothing.
+    /// Whether the token was signed with the private half of this JSON Web Key. A key that is
+    /// malformed, has another ID or is meant for another purpose verifies nothing.
     pub fn is_signed_with_key(&self, key: &Value) -> bool {
         let allows = |field: &str, wanted: &str| key[field].is_null() || key[field] == wanted;
         let id = self.header.get("kid").and_then(Value::as_str);

@@ -1,12 +1,13 @@
-//! Prepares pasted keys for the `pem` crate, which rejects damaged blocks and skips the text around them.
+//! Prepares pasted keys for the `pem` crate, which rejects damaged blocks and skips the text around
+//! them.
 
 use pem::Pem;
 
 const BEGIN: &str = "-----BEGIN ";
 const DASHES: &str = "-----";
 
-/// The PEM blocks in a text, and the rest of it, which may hold bare keys. A block's line breaks may be escaped, as they
-/// often are in environment variables, and its last line may be damaged.
+/// The PEM blocks in a text, and the rest of it, which may hold bare keys. A block's line breaks
+/// may be escaped, as they often are in environment variables, and its last line may be damaged.
 pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
     let mut sections = text.split(BEGIN);
     let mut blocks = Vec::new();
@@ -14,7 +15,8 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
     for (label, section) in sections.filter_map(|section| section.split_once(DASHES)) {
         let mut parts = section.splitn(3, DASHES);
         let body = parts.next().unwrap_or_default();
-        // Join the lines, because the PEM parser would treat everything before a blank line as headers.
+        // Join the lines, because the PEM parser would treat everything before a blank line as
+        // headers.
         let line = body.replace("\\n", " ").replace('\n', " ");
         match pem::parse(format!("{BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}")) {
             Ok(block) => blocks.push(block),
@@ -22,8 +24,8 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
         }
         rest.extend(parts.nth(1));
     }
-    // If a block's BEGIN line is damaged, its base64 is still in the remaining text. Splitting at the dashes recovers it as a
-    // bare key.
+    // If a block's BEGIN line is damaged, its base64 is still in the remaining text. Splitting at
+    // the dashes recovers it as a bare key.
     let rest = rest.into_iter().flat_map(|text| text.split(DASHES));
     (blocks, rest.collect())
 }

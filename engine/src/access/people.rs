@@ -6,9 +6,10 @@ use sojourn_proto::v1::LoginPolicy;
 impl AccessState {
     /// The login policy, or the defaults if none has been saved.
     ///
-    /// Password reset by email defaults to on only while the cluster has no people; a new cluster saves the policy along with
-    /// its first person. It defaults to off for a cluster with accounts from before feature level 9, because someone else may
-    /// be able to read the mail for those accounts.
+    /// Password reset by email defaults to on only while the cluster has no people; a new cluster
+    /// saves the policy along with its first person. It defaults to off for a cluster with accounts
+    /// from before feature level 9, because someone else may be able to read the mail for those
+    /// accounts.
     pub fn login_policy(&self) -> LoginPolicy {
         self.logins.policy.unwrap_or_else(|| LoginPolicy {
             provider_only: false,
@@ -19,7 +20,8 @@ impl AccessState {
         })
     }
 
-    /// The encrypted keys of people's authenticator apps. They are encrypted with the same keys as stored secrets.
+    /// The encrypted keys of people's authenticator apps. They are encrypted with the same keys as
+    /// stored secrets.
     pub fn sealed_values(&self) -> impl Iterator<Item = &[u8]> {
         self.principals()
             .filter_map(|principal| principal.person.as_ref()?.authenticator.as_ref())

@@ -73,7 +73,8 @@ permissions! {
 }
 
 impl Permission {
-    /// Whether this permission concerns the whole cluster, so that only a grant on `*` (all workspaces) can give it.
+    /// Whether this permission concerns the whole cluster, so that only a grant on `*` (all
+    /// workspaces) can give it.
     pub const fn is_cluster_wide(self) -> bool {
         Permissions::CLUSTER.contains(self)
     }
@@ -122,8 +123,9 @@ impl Permissions {
 
     /// The set of the permissions with these names. Unknown names give nothing.
     ///
-    /// `workspace.write` includes `customers.download`, because it can lift the restriction on downloads. A list that had
-    /// every permission before `customers.download` existed therefore still has them all.
+    /// `workspace.write` includes `customers.download`, because it can lift the restriction on
+    /// downloads. A list that had every permission before `customers.download` existed therefore
+    /// still has them all.
     pub fn from_names(names: &[String]) -> Permissions {
         let set = names
             .iter()
@@ -136,7 +138,8 @@ impl Permissions {
         }
     }
 
-    /// The permissions that can be granted in `place`, which is a workspace or `*`. Cluster permissions need `*`.
+    /// The permissions that can be granted in `place`, which is a workspace or `*`. Cluster
+    /// permissions need `*`.
     pub fn possible_in(place: &str) -> Permissions {
         if place == super::EVERYWHERE {
             Permissions::ALL

@@ -1,4 +1,5 @@
-//! The replicated state of access control. Changes are validated before they are proposed, so applying one cannot fail.
+//! The replicated state of access control. Changes are validated before they are proposed, so
+//! applying one cannot fail.
 
 use super::profile::ADMIN;
 use super::token::{self, CredentialId};
@@ -11,9 +12,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use subtle::ConstantTimeEq;
 
-/// The maximum number of deleted principals' names to keep. The oldest are dropped first, service accounts before people.
+/// The maximum number of deleted principals' names to keep. The oldest are dropped first, service
+/// accounts before people.
 const FORMER_NAMES: usize = 100_000;
-/// The maximum number of records of people losing access to a workspace. The oldest are dropped first.
+/// The maximum number of records of people losing access to a workspace. The oldest are dropped
+/// first.
 const DEPARTURES: usize = 100_000;
 
 /// Principals, their credentials and custom profiles. Times are microseconds since 1970.
@@ -142,8 +145,8 @@ impl AccessState {
         self.profiles.values().flat_map(BTreeMap::values).map(|(_, profile)| profile)
     }
 
-    /// The permissions of a profile that can be granted in a workspace: a built-in profile, or a custom profile of that
-    /// workspace or of `*`.
+    /// The permissions of a profile that can be granted in a workspace: a built-in profile, or a
+    /// custom profile of that workspace or of `*`.
     pub fn profile(&self, workspace: &str, name: &str) -> Option<Permissions> {
         let custom = |place: &str| Some(self.profiles.get(place)?.get(name)?.0);
         built_in(name).or_else(|| custom(workspace)).or_else(|| custom(EVERYWHERE))
@@ -184,8 +187,8 @@ impl AccessState {
         grants.fold(Permissions::NONE, |all, grant| all | self.granted(grant)) & limit
     }
 
-    /// The cluster's super administrators, except for people who have yet to accept their invitation, and service accounts
-    /// that have no way to authenticate as one.
+    /// The cluster's super administrators, except for people who have yet to accept their
+    /// invitation, and service accounts that have no way to authenticate as one.
     pub fn administrators(&self, now: i64) -> impl Iterator<Item = &Arc<Principal>> {
         self.principals().filter(move |principal| {
             let is_super = |g: &Grant| g.workspace == EVERYWHERE && g.profile == SUPER_ADMIN;
@@ -288,8 +291,8 @@ impl AccessState {
         }
     }
 
-    /// Converts the state for storage. Returns `None` until the first change, so that the catalog has the same hash as on a
-    /// release without access control.
+    /// Converts the state for storage. Returns `None` until the first change, so that the catalog
+    /// has the same hash as on a release without access control.
     pub fn to_stored(&self) -> Option<stored::Access> {
         (self.position > 0).then(|| stored::Access {
             position: self.position,

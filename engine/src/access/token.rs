@@ -101,7 +101,8 @@ pub fn parse(token: &str) -> Result<CredentialId, Rejection> {
         .ok_or(Rejection::Altered)
 }
 
-/// The hash that the catalog stores instead of the token. A fast hash is safe, because a token has 190 random bits.
+/// The hash that the catalog stores instead of the token. A fast hash is safe, because a token has
+/// 190 random bits.
 pub fn hash(token: &str) -> [u8; 32] {
     Sha256::digest(token.as_bytes()).into()
 }

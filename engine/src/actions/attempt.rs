@@ -1,4 +1,5 @@
-//! Makes one attempt at an action of any kind. The execution receives the result as an input, and decides what follows.
+//! Makes one attempt at an action of any kind. The execution receives the result as an input, and
+//! decides what follows.
 
 use super::backoff::Backoff;
 use super::contact::Contacts;
@@ -47,7 +48,8 @@ pub struct Attempt {
     pub id: u64,
     /// The attempt's number, starting at 1.
     pub attempt: u32,
-    /// The attempt's number since the action was created or manually retried, starting at 1. Limits and backoff use this.
+    /// The attempt's number since the action was created or manually retried, starting at 1. Limits
+    /// and backoff use this.
     pub in_row: u32,
     pub action: Action,
     /// The attempt's priority at the relay or endpoint.
@@ -69,16 +71,16 @@ impl Attempt {
         (self.customer.clone(), self.key.clone(), self.number)
     }
 
-    /// Waits until the shard allows the attempt to start. From then on, a handover of the shard waits for the result instead of
-    /// cancelling the attempt.
+    /// Waits until the shard allows the attempt to start. From then on, a handover of the shard
+    /// waits for the result instead of cancelling the attempt.
     pub(super) async fn start(&self) {
         if let Some(shard) = &self.shard {
             shard.start_attempt(&self.action_id()).await;
         }
     }
 
-    /// Saves a result in the replica's memory (its outlet). If the leadership ends before the result is committed, it can be
-    /// resubmitted without repeating the action.
+    /// Saves a result in the replica's memory (its outlet). If the leadership ends before the
+    /// result is committed, it can be resubmitted without repeating the action.
     pub(super) fn keep(&self, result: AttemptResult) {
         if let Some(shard) = &self.shard {
             let known = KnownResult { execution: self.execution(), attempt: self.attempt, result };
@@ -106,9 +108,9 @@ impl Attempt {
         })
     }
 
-    /// The time from which the customer's key has meant this customer: just after the key was last erased, or 0 if it never
-    /// was. Any erasure from then on applies to this customer, even if it was requested before the attempt began. Also 0 if the
-    /// execution is gone.
+    /// The time from which the customer's key has meant this customer: just after the key was last
+    /// erased, or 0 if it never was. Any erasure from then on applies to this customer, even if it
+    /// was requested before the attempt began. Also 0 if the execution is gone.
     pub(super) fn known_since(&self) -> Time {
         let who = &self.customer;
         let id = self.execution();
@@ -128,7 +130,8 @@ impl Attempt {
             .unwrap_or(Reader::Unconfirmed)
     }
 
-    /// Calls `read` with the action's compiled definition and its customer. Returns `None` if the action is no longer pending.
+    /// Calls `read` with the action's compiled definition and its customer. Returns `None` if the
+    /// action is no longer pending.
     pub(super) fn with_definition<T>(
         &self,
         read: impl FnOnce(&compiled::Action, &Customer) -> T,
@@ -146,9 +149,9 @@ impl Attempt {
         self.customer.execution_id(&self.key, self.origin.as_deref())
     }
 
-    /// The idempotency key, which is the same for every automatic attempt. It consists of the execution, the number of the
-    /// event that created the action (or of the manual retry that asked for a new key), the action's position in its list,
-    /// and its fingerprint.
+    /// The idempotency key, which is the same for every automatic attempt. It consists of the
+    /// execution, the number of the event that created the action (or of the manual retry that
+    /// asked for a new key), the action's position in its list, and its fingerprint.
     pub fn idempotency_key(&self) -> String {
         idempotency_key(self.execution(), self.id, &self.action)
     }
@@ -198,7 +201,8 @@ pub trait ActionRunner: Remote {
     /// Announces that a shard has new calls for workers.
     fn offered(&self) {}
 
-    /// Makes an attempt. The ticket is its position in the endpoint's queue, or `None` if there is no such endpoint.
+    /// Makes an attempt. The ticket is its position in the endpoint's queue, or `None` if there is
+    /// no such endpoint.
     fn make<'a>(
         &'a self,
         attempt: &'a Attempt,
@@ -278,8 +282,9 @@ impl ActionRunner for ActionContext {
         owed: &Owed,
         resumed: Time,
     ) -> Standing {
-        // `|_| true` assumes that audience memberships are up to date. The attempt checks that itself and is deferred if they
-        // are not, and recording the deferral also updates the customer's record.
+        // `|_| true` assumes that audience memberships are up to date. The attempt checks that
+        // itself and is deferred if they are not, and recording the deferral also updates the
+        // customer's record.
         gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
     }
 
@@ -309,7 +314,8 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     let is_email = attempt.action.kind.goes_to(Destination::Relay);
     let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new)).flatten();
     let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
-    // Add the new address to the result. Otherwise the timeline would show only the address that the email was created with.
+    // Add the new address to the result. Otherwise the timeline would show only the address that
+    // the email was created with.
     if let (Some(sent), AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. }) =
         (&readdressed, &mut result)
     {
@@ -345,7 +351,8 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     }
 }
 
-/// Schedules a retry after a failed attempt, or gives up. `rest` is the delay that the receiver asked for.
+/// Schedules a retry after a failed attempt, or gives up. `rest` is the delay that the receiver
+/// asked for.
 pub(super) fn retry(
     attempt: &Attempt,
     error: String,
@@ -356,7 +363,8 @@ pub(super) fn retry(
     retry_after(attempt.in_row, error, backoff, pause.max(rest))
 }
 
-/// Like `retry`, with an explicit delay. `in_row` is the attempt's number among those that count towards the limit.
+/// Like `retry`, with an explicit delay. `in_row` is the attempt's number among those that count
+/// towards the limit.
 pub fn retry_after(
     in_row: u32,
     error: String,
@@ -369,8 +377,8 @@ pub fn retry_after(
     AttemptResult::Retry { error, next: after(pause) }
 }
 
-/// Defers an action whose receiver reports that it is unavailable, without using up an attempt. `away` is the length of the
-/// outage so far.
+/// Defers an action whose receiver reports that it is unavailable, without using up an attempt.
+/// `away` is the length of the outage so far.
 pub(super) fn defer(
     attempt: &Attempt,
     error: String,

@@ -1,7 +1,9 @@
-//! A shard's first-in, first-out queues of attempts, one for each workspace, priority, action kind and endpoint. A queue runs a
-//! few attempts and holds more in memory. When it is full, it *parks* further customers by keeping only their hashes.
+//! A shard's first-in, first-out queues of attempts, one for each workspace, priority, action kind
+//! and endpoint. A queue runs a few attempts and holds more in memory. When it is full, it *parks*
+//! further customers by keeping only their hashes.
 //!
-//! [`super::endpoint_limiter`] then decides which running attempt is sent next, for all shards together.
+//! [`super::endpoint_limiter`] then decides which running attempt is sent next, for all shards
+//! together.
 
 use super::attempt::Attempt;
 use super::endpoint_limiter::Behind;
@@ -11,17 +13,19 @@ use sojourn_journey::executions::event::Action;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
-/// The most attempts that a queue runs at once. An outgoing attempt counts until its result is committed.
+/// The most attempts that a queue runs at once. An outgoing attempt counts until its result is
+/// committed.
 pub const RUNNING: usize = 16;
-/// The maximum number of queued attempts that keep their content (up to 64 KiB each). Beyond that, only the customer's
-/// 8-byte hash is queued.
+/// The maximum number of queued attempts that keep their content (up to 64 KiB each). Beyond that,
+/// only the customer's 8-byte hash is queued.
 pub const WAITING: usize = 1_024;
 
 /// Identifies a queue by priority, workspace and a string of the form `KIND ENDPOINT`.
 pub type QueueKey = (Priority, Arc<str>, String);
 
 pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> QueueKey {
-    // For kinds without an endpoint, such as email, `to` is a recipient. Leave it out so that all recipients share one queue.
+    // For kinds without an endpoint, such as email, `to` is a recipient. Leave it out so that all
+    // recipients share one queue.
     let to = if action.kind.has_endpoint() { action.to.as_str() } else { "" };
     let endpoint = format!("{} {to}", action.kind);
     (priority, who.workspace.clone(), endpoint)
@@ -33,7 +37,8 @@ pub enum Entered {
     Begins,
     /// The caller must pass the attempt to [`AttemptQueues::wait`].
     Waits,
-    /// The attempt does not fit, so only the customer's hash is queued. [`AttemptQueues::next`] returns it once there is room.
+    /// The attempt does not fit, so only the customer's hash is queued. [`AttemptQueues::next`]
+    /// returns it once there is room.
     Parked,
 }
 
@@ -66,7 +71,8 @@ impl AttemptQueue {
 }
 
 impl AttemptQueues {
-    /// Decides whether a due attempt starts, waits or is parked. `behind` adds a parked attempt to the endpoint's backlog count.
+    /// Decides whether a due attempt starts, waits or is parked. `behind` adds a parked attempt to
+    /// the endpoint's backlog count.
     pub fn enter(
         &mut self,
         key: &QueueKey,
@@ -111,8 +117,8 @@ impl AttemptQueues {
         self.parking.iter().cloned().collect()
     }
 
-    /// Returns the customer who has been parked longest, if the queue has room. Their attempts go ahead of all others until
-    /// this returns `None`.
+    /// Returns the customer who has been parked longest, if the queue has room. Their attempts go
+    /// ahead of all others until this returns `None`.
     pub fn next(&mut self, key: &QueueKey) -> Option<u64> {
         let queue = self.queues.get_mut(key).filter(|q| q.has_room());
         if let Some(queue) = queue

@@ -13,14 +13,14 @@ const MAX_MS: u32 = 3_600_000;
 const MAX_MS_COUNTED: u32 = 600_000;
 /// How long retries continue if their number is not configured.
 pub const LASTS: Duration = Duration::from_secs(3 * 86_400);
-/// When the number of attempts is not configured, delays after this many attempts are at least [`SLOWLY`], because each attempt
-/// adds an entry to the log and the timeline.
+/// When the number of attempts is not configured, delays after this many attempts are at least
+/// [`SLOWLY`], because each attempt adds an entry to the log and the timeline.
 const QUICKLY: u32 = 500;
 /// The minimum delay after [`QUICKLY`] attempts.
 const SLOWLY: Duration = Duration::from_secs(600);
 
-/// Exponential backoff. Jitter shortens each delay by up to a quarter, so that actions that failed together do not retry
-/// together.
+/// Exponential backoff. Jitter shortens each delay by up to a quarter, so that actions that failed
+/// together do not retry together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
     first_ms: u64,
@@ -35,7 +35,8 @@ impl Backoff {
         Backoff { first_ms: first_ms.into(), max_ms: max_ms.into(), attempts, lasts: false }
     }
 
-    /// An endpoint's policy. Without a configured number of attempts, retries continue for three days.
+    /// An endpoint's policy. Without a configured number of attempts, retries continue for three
+    /// days.
     pub fn of(endpoint: &v1::Endpoint) -> Backoff {
         let first = or(endpoint.backoff_first_ms, FIRST_MS);
         if endpoint.attempts > 0 {
@@ -64,8 +65,8 @@ impl Backoff {
         if self.lasts && n > QUICKLY { pause.max(SLOWLY) } else { pause }
     }
 
-    /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so far, which raises the delay
-    /// for failures that use up no attempt.
+    /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so
+    /// far, which raises the delay for failures that use up no attempt.
     pub fn pause(&self, n: u32, away: Duration) -> Duration {
         let longest = self.longest(n).max(away.min(Duration::from_millis(self.max_ms)));
         let micros = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);

@@ -1,4 +1,5 @@
-//! The circuit breaker and token bucket that limit sending to an endpoint. Neither reads the clock: callers pass in the time.
+//! The circuit breaker and token bucket that limit sending to an endpoint. Neither reads the clock:
+//! callers pass in the time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,8 +34,8 @@ pub enum EndpointHealth {
     Unsent,
 }
 
-/// A circuit breaker that opens after consecutive webhooks fail, and allows one trial attempt after a pause. Repeated
-/// failures of a single webhook don't count against the others.
+/// A circuit breaker that opens after consecutive webhooks fail, and allows one trial attempt after
+/// a pause. Repeated failures of a single webhook don't count against the others.
 #[derive(Clone, Debug, Default)]
 pub struct Breaker {
     state: BreakerState,
@@ -80,7 +81,8 @@ impl Breaker {
         &self.error
     }
 
-    /// Removes the endpoint's quoted response from the last error, because it may contain an erased customer's data.
+    /// Removes the endpoint's quoted response from the last error, because it may contain an erased
+    /// customer's data.
     pub fn forget_quote(&mut self) {
         self.error = crate::erasure::quotes::without_quote(&self.error).to_owned();
     }
@@ -109,9 +111,9 @@ impl Breaker {
         trial
     }
 
-    /// Records an attempt's result. If the attempt started before the breaker opened, its success closes the breaker, but
-    /// its failure does not restart the pause. A disabled breaker ignores all results. `webhook` identifies the action
-    /// across its attempts.
+    /// Records an attempt's result. If the attempt started before the breaker opened, its success
+    /// closes the breaker, but its failure does not restart the pause. A disabled breaker ignores
+    /// all results. `webhook` identifies the action across its attempts.
     pub fn ended(
         &mut self,
         (trial, webhook): (bool, u64),

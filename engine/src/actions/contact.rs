@@ -1,7 +1,8 @@
 //! Applies frequency caps and quiet hours.
 //!
-//! Sent messages are counted from the customer's [`send_log`] or, if that does not go back far enough, from their history.
-//! Messages in flight are reserved here, so that two simultaneous messages cannot both take the last place under a cap.
+//! Sent messages are counted from the customer's [`send_log`] or, if that does not go back far
+//! enough, from their history. Messages in flight are reserved here, so that two simultaneous
+//! messages cannot both take the last place under a cap.
 
 use super::attempt::{ActionContext, Attempt};
 use crate::catalog::TextKind;
@@ -29,7 +30,8 @@ use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// How long a reservation is kept. By then even a slow relay has replied, and the result is in the history.
+/// How long a reservation is kept. By then even a slow relay has replied, and the result is in the
+/// history.
 const RESERVED_FOR: Span = Span::from_seconds(15 * 60);
 /// How often expired reservations are removed.
 const PRUNE_EVERY: Span = Span::from_seconds(60);
@@ -40,7 +42,8 @@ struct Reservations {
     pruned: Time,
 }
 
-/// The messages that this node is sending, which already count towards frequency caps, and a cache of contact policies.
+/// The messages that this node is sending, which already count towards frequency caps, and a cache
+/// of contact policies.
 #[derive(Default)]
 pub struct Contacts {
     reservations: Mutex<Reservations>,
@@ -105,7 +108,8 @@ impl Contacts {
         }
     }
 
-    /// The sent, in-flight and postponed messages that count towards a cap on a message due at `at`. Blocks.
+    /// The sent, in-flight and postponed messages that count towards a cap on a message due at
+    /// `at`. Blocks.
     pub(super) fn counting(
         &self,
         shard: &Arc<ShardContext>,
@@ -166,12 +170,13 @@ impl Contacts {
         }
         for (id, reserved) in reservations.by_customer.get(&attempt.customer).into_iter().flatten()
         {
-            // Prefer the recorded send time to the reservation's, because a slow relay accepts a message much later.
+            // Prefer the recorded send time to the reservation's, because a slow relay accepts a
+            // message much later.
             sent.entry(*id).or_insert_with(|| reserved.clone());
         }
         sent.remove(&ours);
-        // Clamp send times to now, so that a message that a wrong clock dated in the future cannot postpone sending until
-        // that date.
+        // Clamp send times to now, so that a message that a wrong clock dated in the future cannot
+        // postpone sending until that date.
         let sent: Vec<(String, Time)> =
             sent.into_values().map(|(channel, at)| (channel, at.min(now))).collect();
         match policy.judge(name, &sent, position, now, zone.as_ref()).by(deadline, position) {
@@ -228,14 +233,16 @@ fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
     Some(Position::of(all, own, owed))
 }
 
-/// The sent messages in a customer's record; `None` if the record does not cover all `needed` periods.
+/// The sent messages in a customer's record; `None` if the record does not cover all `needed`
+/// periods.
 fn logged(shard: &ShardContext, who: &CustomerKey, needed: &[(&str, Time)]) -> Option<Sent> {
     let state = shard.state.lock();
     let record = state.customer(who.hash, &who.workspace, &who.key).ok()??;
     send_log::recent(record.sends.as_ref()?, needed)
 }
 
-/// The most recent messages that a customer was sent, which count towards the caps of the customer they are merged into.
+/// The most recent messages that a customer was sent, which count towards the caps of the customer
+/// they are merged into.
 pub(super) async fn sent_so_far(
     shard: &Arc<ShardContext>,
     who: &CustomerKey,
@@ -289,8 +296,8 @@ fn sent_since(
                     let own = space.and_then(|s| s.version(&e.journey, e.version_of(action)));
                     let name = capped_channel(own.as_deref(), action, &known.customer);
                     channels.extend(name.clone().map(|name| (id(number), name)));
-                    // A message that was in flight during the merge counts as sent, unless a later result shows that it was
-                    // not.
+                    // A message that was in flight during the merge counts as sent, unless a later
+                    // result shows that it was not.
                     let mut in_flight = adopt.in_flight.iter();
                     if in_flight.any(|a| a.action == number && a.execution == execution)
                         && decision.at >= since

@@ -1,4 +1,5 @@
-//! Orders a shard's customers by due time. Customers who are due immediately come first, in order of arrival.
+//! Orders a shard's customers by due time. Customers who are due immediately come first, in order
+//! of arrival.
 
 use crate::hashing::HashMap;
 use sojourn_journey::data::time::Time;
@@ -10,8 +11,8 @@ pub(super) const AT_ONCE: Time = Time(i64::MIN);
 /// Hashes of customers, each at most once.
 #[derive(Default)]
 pub struct DueQueue {
-    /// The customers who are due immediately, as (hash, sequence number). Removal is lazy: an entry is skipped if its sequence
-    /// number differs from the one in `numbers`.
+    /// The customers who are due immediately, as (hash, sequence number). Removal is lazy: an entry
+    /// is skipped if its sequence number differs from the one in `numbers`.
     at_once: VecDeque<(u64, u64)>,
     numbers: HashMap<u64, u64>,
     counter: u64,
@@ -20,8 +21,8 @@ pub struct DueQueue {
 }
 
 impl DueQueue {
-    /// Replaces a customer's due time, or removes it with `None`. A customer who is still due immediately keeps their
-    /// position.
+    /// Replaces a customer's due time, or removes it with `None`. A customer who is still due
+    /// immediately keeps their position.
     pub fn note(&mut self, hash: u64, due: Option<Time>) {
         if let Some(old) = self.times.remove(&hash) {
             self.later.remove(&(old, hash));

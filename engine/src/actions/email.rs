@@ -1,7 +1,8 @@
 //! `email`: a message to one person, through the configured relay.
 //!
-//! The action's own texts were rendered when it was decided. A template is rendered here, with what is known about the
-//! customer now, so correcting a template fixes every message that has not been sent yet.
+//! The action's own texts were rendered when it was decided. A template is rendered here, with what
+//! is known about the customer now, so correcting a template fixes every message that has not been
+//! sent yet.
 
 mod compose;
 pub(super) mod entities;
@@ -64,8 +65,8 @@ struct Composed {
 }
 
 impl Composed {
-    /// Returns the timeline text for a message that the relay has accepted with `reply`, and the details for the message
-    /// record.
+    /// Returns the timeline text for a message that the relay has accepted with `reply`, and the
+    /// details for the message record.
     fn accepted(self, reply: String) -> (String, Delivery) {
         match self.omitted.first() {
             Some(warning) => (format!("{reply}; {warning}"), self.delivery),
@@ -100,7 +101,8 @@ pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
         && template_of(action).is_some_and(|own| stored_name(&own.to_text()) == name)
 }
 
-/// Whether an email that failed with this error bounced, as opposed to failing because of the relay or the message itself.
+/// Whether an email that failed with this error bounced, as opposed to failing because of the relay
+/// or the message itself.
 pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
     recipient(action).is_none_or(|to| {
         let fault = smtp::recorded_fault(error, &to);
@@ -124,8 +126,8 @@ pub(super) async fn run(
     let Some(relay) = current_relay() else {
         return skipped();
     };
-    // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is a mistake in the journey
-    // and only fails the action.
+    // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is
+    // a mistake in the journey and only fails the action.
     let action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,
         Err(error) if recipient(&attempt.action).is_some() => {
@@ -145,7 +147,8 @@ pub(super) async fn run(
                 Some(shard) if shard.has(Feature::MessageRecords) => delivery.into_result(detail),
                 _ => AttemptResult::Done { detail },
             };
-            // Save the result first, because the leadership may end while the `email.sent` signal is being committed.
+            // Save the result first, because the leadership may end while the `email.sent` signal
+            // is being committed.
             attempt.keep(result(delivery.clone(), detail.clone()));
             delivery.signalled = notify(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
             result(delivery, detail)
@@ -168,8 +171,8 @@ pub(super) async fn run(
     }
 }
 
-/// Checks, composes and sends the email. The outer error is an SMTP failure. The inner error is the result to record if a check
-/// or a rendering error stopped the email before it was transferred.
+/// Checks, composes and sends the email. The outer error is an SMTP failure. The inner error is the
+/// result to record if a check or a rendering error stopped the email before it was transferred.
 async fn deliver(
     context: &ActionContext,
     attempt: &Attempt,
@@ -189,7 +192,8 @@ async fn deliver(
             message.accepted(reply)
         }));
     }
-    // Connect before the final consent check, because connecting can be slow and the check must be fresh.
+    // Connect before the final consent check, because connecting can be slow and the check must be
+    // fresh.
     let connection = relay.connection().await?;
     match prepare.await {
         Ok(message) => {
@@ -226,7 +230,8 @@ fn compose(
     let templates = context.templates(&attempt.customer.workspace);
     let known = attempt.snapshot();
     let journey = known.as_ref().and_then(|known| {
-        // A template sees the execution as it is now, so after a migration it needs the new version's stages and owner.
+        // A template sees the execution as it is now, so after a migration it needs the new
+        // version's stages and owner.
         let view = attempt.shard.as_ref()?.view();
         let workspace = view.workspace(&attempt.customer.workspace)?;
         Catalog::version(workspace, &attempt.key.journey, known.execution.version)
@@ -240,7 +245,8 @@ fn compose(
     let links = match (relay.public_url(), hooks.key()) {
         _ if audience == Audience::Staff => None,
         (None, _) => None,
-        // A new cluster creates the key just after it starts. Mail sent sooner would have no unsubscribe link.
+        // A new cluster creates the key just after it starts. Mail sent sooner would have no
+        // unsubscribe link.
         (Some(_), None) => {
             return Err(AttemptResult::Deferred {
                 error: "waiting for the key that signs links, which the cluster creates if every node has `listen.public_url` and a relay".into(),
@@ -283,7 +289,8 @@ fn compose(
             })
         })
         .map_err(|error| {
-            // Someone has to fix the template or the data, so this fails within minutes rather than days.
+            // Someone has to fix the template or the data, so this fails within minutes rather than
+            // days.
             retry(attempt, error, &Backoff::new(8, 1_000, 600_000), Duration::ZERO)
         })
 }
@@ -309,7 +316,8 @@ pub(super) fn rehearse<'a>(
         })
 }
 
-/// Puts an address that does not exist on the suppression list. If that fails, its next bounce tries again.
+/// Puts an address that does not exist on the suppression list. If that fails, its next bounce
+/// tries again.
 async fn suppress(context: &ActionContext, attempt: &Attempt, reply: &str) {
     let entry = Suppression {
         address: recipient(&attempt.action).unwrap_or_default(),
@@ -340,8 +348,8 @@ async fn bounced(
     AttemptResult::Failed { error }
 }
 
-/// Tells the customer's journeys what became of an email, unless none listens or the email went to staff. Returns whether
-/// the signal was delivered.
+/// Tells the customer's journeys what became of an email, unless none listens or the email went to
+/// staff. Returns whether the signal was delivered.
 async fn notify(
     context: &ActionContext,
     attempt: &Attempt,

@@ -1,7 +1,8 @@
-//! The queue of one endpoint or relay. Attempts are ordered by priority and then by arrival, and the first one waits until
-//! the concurrency, the rate and the circuit breaker let it through.
+//! The queue of one endpoint or relay. Attempts are ordered by priority and then by arrival, and
+//! the first one waits until the concurrency, the rate and the circuit breaker let it through.
 //!
-//! The queue is not stored. Its actions stay pending in their executions, so a new owner queues them again.
+//! The queue is not stored. Its actions stay pending in their executions, so a new owner queues
+//! them again.
 
 use super::breaker::{Breaker, BreakerDecision, BreakerState, Bucket, EndpointHealth};
 use super::priority::{Lanes, Priority};
@@ -35,7 +36,8 @@ pub fn or(value: u32, default: u32) -> u32 {
 #[derive(Default)]
 pub struct EndpointLimiter {
     inner: Mutex<Inner>,
-    /// The number of attempts still waiting in their shards' own queues, which have not joined this queue yet.
+    /// The number of attempts still waiting in their shards' own queues, which have not joined this
+    /// queue yet.
     behind: AtomicU64,
 }
 
@@ -47,10 +49,11 @@ struct Inner {
     breaker: Breaker,
     bucket: Bucket,
     throttle: Throttle,
-    /// When the queue last made progress, by leaving the idle state or finishing an attempt; `None` while no attempt is
-    /// running.
+    /// When the queue last made progress, by leaving the idle state or finishing an attempt; `None`
+    /// while no attempt is running.
     busy_since: Option<Instant>,
-    /// The endpoint as last seen. Saving it again, even unchanged, resets what is known about its health.
+    /// The endpoint as last seen. Saving it again, even unchanged, resets what is known about its
+    /// health.
     known: Option<v1::Endpoint>,
     done: u64,
     last_done: Option<Instant>,
@@ -101,14 +104,15 @@ pub struct Ticket {
 pub struct Turn {
     limiter: Arc<EndpointLimiter>,
     trial: bool,
-    /// Identifies the action, so that the circuit breaker can count distinct failing actions. It is the ticket's number until
-    /// [`Turn::attempts`] sets it.
+    /// Identifies the action, so that the circuit breaker can count distinct failing actions. It is
+    /// the ticket's number until [`Turn::attempts`] sets it.
     webhook: u64,
     endpoint: v1::Endpoint,
     seen: Option<EndpointHealth>,
 }
 
-/// A guard that counts an attempt in the endpoint's backlog while the attempt is still in its shard's own queue.
+/// A guard that counts an attempt in the endpoint's backlog while the attempt is still in its
+/// shard's own queue.
 pub struct Behind(Arc<EndpointLimiter>);
 
 impl Drop for Behind {
@@ -144,7 +148,8 @@ impl EndpointLimiter {
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Removes the quoted response from the last error, because it may contain an erased customer's data.
+    /// Removes the quoted response from the last error, because it may contain an erased customer's
+    /// data.
     pub fn forget_quote(&self) {
         self.inner.lock().breaker.forget_quote();
     }
@@ -196,8 +201,8 @@ impl EndpointLimiter {
 impl Ticket {
     /// Waits for this ticket's turn. Returns `None` if the endpoint no longer exists.
     ///
-    /// `read` returns the current endpoint, and is called again whenever `changed` resolves, so waiting attempts use a
-    /// corrected endpoint at once.
+    /// `read` returns the current endpoint, and is called again whenever `changed` resolves, so
+    /// waiting attempts use a corrected endpoint at once.
     pub async fn turn<C>(
         self,
         read: impl Fn() -> Option<v1::Endpoint>,
@@ -227,8 +232,8 @@ impl Ticket {
         }
     }
 
-    /// Starts the turn if this ticket is at the front and the limits allow it. `Err(None)` means that it is not at the
-    /// front.
+    /// Starts the turn if this ticket is at the front and the limits allow it. `Err(None)` means
+    /// that it is not at the front.
     fn begin(&self, endpoint: &v1::Endpoint) -> Result<Turn, Option<BreakerDecision>> {
         let now = Instant::now();
         let mut inner = self.limiter.inner.lock();
@@ -305,7 +310,8 @@ impl Drop for Turn {
             EndpointHealth::Declined
             | EndpointHealth::Failing { .. }
             | EndpointHealth::Gone { .. } => inner.failed += 1,
-            // Nothing was sent, so refund the rate limits. Otherwise skipped messages would slow down real ones.
+            // Nothing was sent, so refund the rate limits. Otherwise skipped messages would slow
+            // down real ones.
             EndpointHealth::Unsent => {
                 inner.bucket.refund();
                 inner.throttle.refund(now);
@@ -326,8 +332,8 @@ impl Drop for Turn {
     }
 }
 
-/// Logs that the breaker has opened or closed. The endpoint's response is left out, because it may contain personal data that
-/// could never be erased from the log.
+/// Logs that the breaker has opened or closed. The endpoint's response is left out, because it may
+/// contain personal data that could never be erased from the log.
 fn report(endpoint: &str, before: BreakerState, breaker: &Breaker) {
     let error = crate::erasure::quotes::without_quote(breaker.error());
     match (before, breaker.state()) {

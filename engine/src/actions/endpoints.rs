@@ -76,7 +76,8 @@ impl Endpoints {
         view.workspace(workspace)?.endpoints.get(name).cloned()
     }
 
-    /// Whether a workspace is a sandbox. This reads the catalog's state, which is never behind any of its views.
+    /// Whether a workspace is a sandbox. This reads the catalog's state, which is never behind any
+    /// of its views.
     pub(super) fn is_sandbox(&self, workspace: &str) -> bool {
         let state = self.catalog.state();
         state.workspaces.get(workspace).is_some_and(|w| w.sandbox)
@@ -124,8 +125,9 @@ impl Endpoints {
         place.turn(read, changed).await
     }
 
-    /// Returns an HTTP client that enforces the workspace's allowed destinations. Use it only for `url`, which is checked here.
-    /// Every request that a workspace can cause must go through this method.
+    /// Returns an HTTP client that enforces the workspace's allowed destinations. Use it only for
+    /// `url`, which is checked here. Every request that a workspace can cause must go through this
+    /// method.
     ///
     /// # Errors
     /// The workspace may not send to `url`, or it needs CA certificates and this machine has none.
@@ -134,7 +136,8 @@ impl Endpoints {
         self.http.get(allowed, url.scheme() == "https")
     }
 
-    /// Checks a URL without resolving its host. Returns the workspace's destinations if it is restricted.
+    /// Checks a URL without resolving its host. Returns the workspace's destinations if it is
+    /// restricted.
     ///
     /// # Errors
     /// The workspace may not send to `url`.
@@ -171,7 +174,8 @@ impl Endpoints {
         space.endpoints.values().map(state).collect()
     }
 
-    /// The states of all endpoints that were ever sent to or are disabled, by workspace; deleted ones are forgotten.
+    /// The states of all endpoints that were ever sent to or are disabled, by workspace; deleted
+    /// ones are forgotten.
     pub fn all_states(&self) -> Vec<(String, v1::EndpointState)> {
         let view = self.catalog.newest();
         let mut gates = self.gates.lock();
@@ -197,8 +201,8 @@ impl Endpoints {
         states
     }
 
-    /// Removes quoted responses from the last errors of a workspace's endpoints, because they may contain an erased customer's
-    /// data.
+    /// Removes quoted responses from the last errors of a workspace's endpoints, because they may
+    /// contain an erased customer's data.
     pub fn forget_quotes(&self, workspace: &str) {
         let gates = self.gates.lock();
         for (_, limiter) in gates.iter().filter(|((space, _), _)| space == workspace) {
@@ -206,7 +210,8 @@ impl Endpoints {
         }
     }
 
-    /// Reports a 410 response. The catalog keeps the reason, so it must not quote a customer's data.
+    /// Reports a 410 response. The catalog keeps the reason, so it must not quote a customer's
+    /// data.
     pub(super) fn gone(&self, workspace: &str, endpoint: &v1::Endpoint, why: &str) {
         let gone = Gone {
             workspace: workspace.to_owned(),
@@ -286,8 +291,8 @@ impl Sender<'_> {
     }
 }
 
-/// Why an endpoint's secret is not a valid signing key. A secret that this node cannot read yet is accepted, because each
-/// attempt reads it again.
+/// Why an endpoint's secret is not a valid signing key. A secret that this node cannot read yet is
+/// accepted, because each attempt reads it again.
 pub fn secret_problem(secrets: &SecretReader, endpoint: &v1::Endpoint) -> Option<String> {
     if is_special_file(&endpoint.secret_file) {
         return None;

@@ -15,9 +15,9 @@ pub(super) fn has_address(context: &ActionContext, workspace: &str, address: &st
     listed.is_ok_and(|listed| catalog.is_erased_address(workspace, &listed))
 }
 
-/// Records an opt-out signal for an erased customer. It suppresses the addresses in the signal or, if there are none, the
-/// addresses that the customer had, and also lists the opt-out under the customer's key. Returns false, and records nothing, if
-/// no address is known.
+/// Records an opt-out signal for an erased customer. It suppresses the addresses in the signal or,
+/// if there are none, the addresses that the customer had, and also lists the opt-out under the
+/// customer's key. Returns false, and records nothing, if no address is known.
 pub(super) async fn opt_out(
     context: &ActionContext,
     customer: &CustomerKey,

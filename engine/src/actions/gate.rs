@@ -1,9 +1,10 @@
-//! The one check that every message passes at the moment it is sent: whether it is still wanted, consent, the suppression
-//! list, topics, caps and quiet hours.
+//! The one check that every message passes at the moment it is sent: whether it is still wanted,
+//! consent, the suppression list, topics, caps and quiet hours.
 //!
-//! [`screen`] reads only this node's memory, so the scheduler also uses it to drop or pause messages early. [`admit`] is the
-//! full check, made after the message has waited for its turn. It first asks the cluster, so it sees every opt-out and exit
-//! that has been acknowledged, even if this node has just lost the shard. Reviews make the same checks through [`Forecast`].
+//! [`screen`] reads only this node's memory, so the scheduler also uses it to drop or pause
+//! messages early. [`admit`] is the full check, made after the message has waited for its turn. It
+//! first asks the cluster, so it sees every opt-out and exit that has been acknowledged, even if
+//! this node has just lost the shard. Reviews make the same checks through [`Forecast`].
 
 mod forecast;
 
@@ -72,9 +73,9 @@ pub trait Authority: Send + Sync {
     ) -> BoxFuture<'a, Result<(), String>>;
 }
 
-/// Checks a pending action using only this node's memory. Returns whom it is for, whether it may be sent, and any new address.
-/// Given a fingerprint of the audience definitions, `is_swept` says whether the shard has finished recomputing memberships for
-/// them.
+/// Checks a pending action using only this node's memory. Returns whom it is for, whether it may be
+/// sent, and any new address. Given a fingerprint of the audience definitions, `is_swept` says
+/// whether the shard has finished recomputing memberships for them.
 pub fn screen(
     context: &ActionContext,
     view: &View,
@@ -90,8 +91,8 @@ pub fn screen(
         let paused = Standing::Paused("paused: the workspace has been deleted");
         return Screened::new(Audience::System, paused);
     }
-    // Pause outgoing actions until this node's catalog view has the journey. A view that old may not know that the workspace is
-    // a sandbox, and would send for real.
+    // Pause outgoing actions until this node's catalog view has the journey. A view that old may
+    // not know that the workspace is a sandbox, and would send for real.
     let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
     if owed.action.kind.is_outgoing() && !is_known {
         let paused = Standing::Paused("paused: this node does not have the journey yet");
@@ -120,7 +121,8 @@ pub fn screen(
     screen.of(owed)
 }
 
-/// Returns a copy of an email attempt with the customer's current address; `None` if the address has not changed.
+/// Returns a copy of an email attempt with the customer's current address; `None` if the address
+/// has not changed.
 pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<Attempt> {
     let to = screen_known(context, attempt, &attempt.snapshot()?)?.readdressed?;
     let mut readdressed = attempt.clone();
@@ -128,7 +130,8 @@ pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<
     Some(readdressed)
 }
 
-/// Makes the full check, and counts the message towards the customer's caps until [`release`] is called.
+/// Makes the full check, and counts the message towards the customer's caps until [`release`] is
+/// called.
 ///
 /// # Errors
 /// The result to record instead of sending.
@@ -136,8 +139,9 @@ pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audienc
     admit_with(context, attempt, |_, _| true).await
 }
 
-/// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is the costliest part of
-/// the check, so that step is left to `confirm` unless this node knows of a possible objection.
+/// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is
+/// the costliest part of the check, so that step is left to `confirm` unless this node knows of a
+/// possible objection.
 ///
 /// # Errors
 /// The result to record instead of sending.
@@ -156,7 +160,8 @@ pub(super) async fn admit_provisionally(
     admit_with(context, attempt, is_doubtful).await
 }
 
-/// Describes an attempt for the consent lookup. Fails if its recipient is unreadable, or is a colleague who has left.
+/// Describes an attempt for the consent lookup. Fails if its recipient is unreadable, or is a
+/// colleague who has left.
 fn inquiry<'a>(
     context: &ActionContext,
     attempt: &Attempt,
@@ -256,7 +261,8 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
     }
 }
 
-/// The check without caps and quiet hours, for a message that was admitted and can still be called off.
+/// The check without caps and quiet hours, for a message that was admitted and can still be called
+/// off.
 ///
 /// # Errors
 /// The result to record instead of sending.
@@ -280,7 +286,8 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     if let Some(objection) = inquiry.objection(&listing) {
         return Err(refused(&objection, audience));
     }
-    // Errors in these list updates are ignored, because the check for the next message repeats them.
+    // Errors in these list updates are ignored, because the check for the next message repeats
+    // them.
     if !listing.inherited.is_empty() {
         let entries = context.endpoints.catalog_state().lasting_consent(workspace, &customer);
         for entry in entries {
@@ -291,7 +298,8 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         let _ = authority.lift(workspace, entry).await;
     }
     let (_, current) = screen_attempt(context, attempt)?;
-    // Check again later if the customer was merged meanwhile, because the merged customer may have left the topic.
+    // Check again later if the customer was merged meanwhile, because the merged customer may have
+    // left the topic.
     if !current.owned().eq(customer.owned()) {
         return Err(postpone("the customer has just been merged"));
     }
@@ -308,7 +316,8 @@ pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<Aud
     Some(screen_known(context, attempt, &attempt.snapshot()?)?.audience)
 }
 
-/// Screens an attempt. An email's recipient is reported as changed if it differs from the attempt's own.
+/// Screens an attempt. An email's recipient is reported as changed if it differs from the attempt's
+/// own.
 fn screen_known(
     context: &ActionContext,
     attempt: &Attempt,
@@ -351,10 +360,11 @@ fn screen_attempt(
         _ if screened.readdressed.is_some() => {
             Err(postpone("the customer's address has just changed"))
         }
-        // `Queued` (behind an earlier message) is ignored here, because the scheduler checked the order before it started this
-        // attempt.
+        // `Queued` (behind an earlier message) is ignored here, because the scheduler checked the
+        // order before it started this attempt.
         Standing::Wanted | Standing::Queued => Ok((screened.audience, known.customer)),
-        // The short delay causes no busy loop, because the scheduler starts no further attempt while the pause lasts.
+        // The short delay causes no busy loop, because the scheduler starts no further attempt
+        // while the pause lasts.
         Standing::Paused(why) => Err(AttemptResult::Deferred {
             error: why.to_owned(),
             next: clock::wall().plus(RETRY_CHECK),
@@ -377,7 +387,8 @@ fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
         }
     };
     match audience {
-        // Fail rather than skip a message to staff, so that an incident shows that they were never notified.
+        // Fail rather than skip a message to staff, so that an incident shows that they were never
+        // notified.
         Audience::Staff => AttemptResult::Failed { error: reason },
         _ => AttemptResult::Skipped { reason },
     }

@@ -1,5 +1,5 @@
-//! The HTTP clients for workspaces' requests. Each set of allowed destinations has its own client, so that no request can
-//! reuse a connection that was opened under another list.
+//! The HTTP clients for workspaces' requests. Each set of allowed destinations has its own client,
+//! so that no request can reuse a connection that was opened under another list.
 
 use super::outgoing::AllowedOnly;
 use super::restrictions::Destinations;
@@ -14,7 +14,8 @@ const CLIENTS: usize = 256;
 
 struct Http {
     client: reqwest::Client,
-    /// Why the machine's CA certificates could not be read, in which case the client can only use `http`.
+    /// Why the machine's CA certificates could not be read, in which case the client can only use
+    /// `http`.
     untrusting: Option<String>,
 }
 
@@ -22,19 +23,22 @@ impl Http {
     fn new(allowed: Option<&Destinations>) -> Result<Http, reqwest::Error> {
         let builder = || {
             let builder = reqwest::Client::builder()
-                // A redirect would send a signed body to another server, whose address has not been checked.
+                // A redirect would send a signed body to another server, whose address has not been
+                // checked.
                 .redirect(reqwest::redirect::Policy::none())
                 .pool_max_idle_per_host(32)
                 .dns_resolver(Arc::new(AllowedOnly(allowed.cloned())));
             match allowed {
-                // Bypass any proxy, which would resolve names itself and so evade the address check.
+                // Bypass any proxy, which would resolve names itself and so evade the address
+                // check.
                 Some(_) => builder.no_proxy(),
                 None => builder,
             }
         };
         match builder().build() {
             Ok(client) => Ok(Http { client, untrusting: None }),
-            // Retry without CA certificates, so that plain HTTP still works. Any other cause fails again.
+            // Retry without CA certificates, so that plain HTTP still works. Any other cause fails
+            // again.
             Err(error) => Ok(Http {
                 client: builder().tls_certs_only([]).build()?,
                 untrusting: Some(chain(&error)),
@@ -58,7 +62,8 @@ impl HttpClients {
         Ok(HttpClients(Mutex::new(BTreeMap::from([(None, http)]))))
     }
 
-    /// The client for these destinations. If it needs CA certificates and has none, it looks for them again.
+    /// The client for these destinations. If it needs CA certificates and has none, it looks for
+    /// them again.
     pub fn get(
         &self,
         allowed: Option<Destinations>,

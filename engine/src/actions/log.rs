@@ -3,8 +3,8 @@
 use super::attempt::Attempt;
 use sojourn_journey::executions::decide::AttemptResult;
 
-/// Logs the idempotency key, which starts with the execution's ID, instead of the customer's identifier. Identifiers are
-/// often email addresses, and logs are widely shared.
+/// Logs the idempotency key, which starts with the execution's ID, instead of the customer's
+/// identifier. Identifiers are often email addresses, and logs are widely shared.
 pub(super) fn run(attempt: &Attempt) -> AttemptResult {
     tracing::info!(
         target: "sojourn::action",

@@ -1,5 +1,5 @@
-//! Restricts the IP addresses that actions may reach. Users choose endpoint URLs, and some addresses expose the machine's
-//! credentials.
+//! Restricts the IP addresses that actions may reach. Users choose endpoint URLs, and some
+//! addresses expose the machine's credentials.
 
 use super::restrictions::Destinations;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
@@ -35,7 +35,8 @@ impl Special {
     }
 }
 
-/// Metadata services that are not link-local: those of Alibaba and Oracle, and that of Amazon in IPv6.
+/// Metadata services that are not link-local: those of Alibaba and Oracle, and that of Amazon in
+/// IPv6.
 const METADATA: [IpAddr; 3] = [
     IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
     IpAddr::V4(Ipv4Addr::new(192, 0, 0, 192)),
@@ -104,7 +105,8 @@ fn inner(address: Ipv6Addr) -> Option<Ipv4Addr> {
     }
 }
 
-/// The address that a connection reaches: the IPv4 address inside an IPv6 one, or else the address itself.
+/// The address that a connection reaches: the IPv4 address inside an IPv6 one, or else the address
+/// itself.
 pub(super) fn effective(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V6(v6) => inner(v6).map_or(address, IpAddr::V4),
@@ -112,8 +114,8 @@ pub(super) fn effective(address: IpAddr) -> IpAddr {
     }
 }
 
-/// Whether any workspace may send to an address. The operator's networks are open unless a workspace is restricted, but
-/// link-local addresses and metadata services never are.
+/// Whether any workspace may send to an address. The operator's networks are open unless a
+/// workspace is restricted, but link-local addresses and metadata services never are.
 pub fn is_allowed(address: IpAddr) -> bool {
     match special(address) {
         None | Some(Special::Loopback | Special::Private | Special::Shared) => true,
@@ -144,8 +146,9 @@ pub fn check(url: &str) -> Result<(), String> {
     }
 }
 
-/// A DNS resolver that returns only permitted addresses, so the address that is checked is the one that the client connects to.
-/// The field holds the workspace's allowed destinations, if it is restricted.
+/// A DNS resolver that returns only permitted addresses, so the address that is checked is the one
+/// that the client connects to. The field holds the workspace's allowed destinations, if it is
+/// restricted.
 pub struct AllowedOnly(pub Option<Destinations>);
 
 impl Resolve for AllowedOnly {
@@ -159,7 +162,8 @@ impl Resolve for AllowedOnly {
             if let Some(listed) = listed {
                 allowed.retain(|a| listed.allows(&host, a.ip()));
                 if allowed.is_empty() {
-                    // Log the addresses instead of returning them, because only the operator may learn about internal names.
+                    // Log the addresses instead of returning them, because only the operator may
+                    // learn about internal names.
                     tracing::debug!(host, ?found, "a name has no allowed address");
                     return Err(Destinations::refusal(&host).into());
                 }

@@ -24,8 +24,8 @@ pub enum Priority {
 }
 
 impl Priority {
-    /// The priority of the pending action with this number. The actions before a required message are urgent too, because
-    /// it may have to wait for them.
+    /// The priority of the pending action with this number. The actions before a required message
+    /// are urgent too, because it may have to wait for them.
     pub(super) fn of(
         view: &View,
         workspace: &str,
@@ -49,7 +49,8 @@ impl Priority {
     }
 }
 
-/// A first-in, first-out lane for each priority. A busy lane leaves every tenth turn to lower priorities.
+/// A first-in, first-out lane for each priority. A busy lane leaves every tenth turn to lower
+/// priorities.
 #[derive(Default)]
 pub(super) struct Lanes<T> {
     lanes: [VecDeque<T>; 3],

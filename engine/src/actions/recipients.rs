@@ -1,4 +1,5 @@
-//! Works out which addresses a message goes to, so that they can be looked up in the suppression list.
+//! Works out which addresses a message goes to, so that they can be looked up in the suppression
+//! list.
 
 use super::email;
 use crate::catalog::View;
@@ -9,7 +10,8 @@ use sojourn_journey::executions::event::Action;
 use sojourn_journey::language::action_kind::Destination;
 use std::collections::BTreeSet;
 
-/// The fields that hold the recipient of a plain webhook or call, in lower case and without punctuation.
+/// The fields that hold the recipient of a plain webhook or call, in lower case and without
+/// punctuation.
 const RECIPIENT_FIELDS: [&str; 9] = [
     "to",
     "recipient",
@@ -26,10 +28,12 @@ const RECIPIENT_FIELDS: [&str; 9] = [
 pub(super) const UNREADABLE: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
                                      suppression list; write it like +15005550101";
 
-/// How many trailing digits of a phone number stay the same, with or without area codes and prefixes.
+/// How many trailing digits of a phone number stay the same, with or without area codes and
+/// prefixes.
 const LOCAL_DIGITS: usize = 7;
 
-/// The action's recipient, if it calls an endpoint operation whose definition declares a `recipient`.
+/// The action's recipient, if it calls an endpoint operation whose definition declares a
+/// `recipient`.
 pub(crate) fn declared(view: &View, workspace: &str, action: &Action) -> Option<String> {
     let definition = view.workspace(workspace)?.definitions.get(&action.to)?;
     if !action.kind.has_endpoint() || !definition.has_messages() {
@@ -41,7 +45,8 @@ pub(crate) fn declared(view: &View, workspace: &str, action: &Action) -> Option<
 /// The normalised addresses that a message may reach.
 ///
 /// # Errors
-/// The recipient is a phone number that cannot be read, so nobody can tell whether its owner has opted out.
+/// The recipient is a phone number that cannot be read, so nobody can tell whether its owner has
+/// opted out.
 pub fn addresses(
     view: &View,
     workspace: &str,
@@ -63,7 +68,8 @@ pub fn addresses(
                     all.extend(to.addresses);
                     Ok(all)
                 }
-                // Include the customer's phone numbers, because the receiving system may look them up itself.
+                // Include the customer's phone numbers, because the receiving system may look them
+                // up itself.
                 _ => Ok(&addresses_of(customer, "phone") | &in_body(action)),
             }
         }

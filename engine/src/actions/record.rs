@@ -1,5 +1,6 @@
-//! The `update`, `create`, `convert` and `tag` actions, which change a record in another application. They are signed and
-//! retried like webhooks. docs/reference/language.md describes the body.
+//! The `update`, `create`, `convert` and `tag` actions, which change a record in another
+//! application. They are signed and retried like webhooks. docs/reference/language.md describes the
+//! body.
 
 use super::attempt::{ActionContext, Attempt};
 use super::endpoint_limiter::Ticket;

@@ -1,7 +1,9 @@
-//! The restrictions that a cluster's administrators place on a workspace: whom its email may come from, and where its
-//! requests may go. A workspace without a list is unrestricted, and an entry that cannot be parsed allows nothing.
+//! The restrictions that a cluster's administrators place on a workspace: whom its email may come
+//! from, and where its requests may go. A workspace without a list is unrestricted, and an entry
+//! that cannot be parsed allows nothing.
 //!
-//! Code that makes a request for a workspace must get its client from `Endpoints::client`, which enforces them.
+//! Code that makes a request for a workspace must get its client from `Endpoints::client`, which
+//! enforces them.
 
 mod destinations;
 mod senders;

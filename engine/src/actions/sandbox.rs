@@ -1,9 +1,11 @@
 //! Captures the outgoing actions of sandbox workspaces in an inbox, instead of sending them.
 //!
-//! Whether a workspace is a sandbox is fixed when it is created. Any view of the catalog that has one of its journeys therefore
-//! also knows that it is a sandbox, and [`gate::screen`] pauses outgoing actions whose journey the view does not have.
+//! Whether a workspace is a sandbox is fixed when it is created. Any view of the catalog that has
+//! one of its journeys therefore also knows that it is a sandbox, and [`gate::screen`] pauses
+//! outgoing actions whose journey the view does not have.
 //!
-//! Any other code that sends for a workspace must use `ActionContext::relay_for` or `ActionContext::capture`.
+//! Any other code that sends for a workspace must use `ActionContext::relay_for` or
+//! `ActionContext::capture`.
 
 use super::attempt::{ActionContext, Attempt};
 use super::email::{self, Relay};
@@ -28,7 +30,8 @@ impl ActionContext {
         if self.is_sandbox(workspace) { Some(self.relays.sandbox()) } else { self.relays.real() }
     }
 
-    /// Captures a request that a sandbox would have made outside any execution. `key` identifies the request.
+    /// Captures a request that a sandbox would have made outside any execution. `key` identifies
+    /// the request.
     pub fn capture(&self, workspace: &str, key: &str, request: CapturedRequest) {
         self.keep(workspace, message(key, request));
     }
@@ -41,7 +44,8 @@ impl ActionContext {
     }
 }
 
-/// Captures an action. Returns `None` for the kinds that stay inside the cluster, which run as usual.
+/// Captures an action. Returns `None` for the kinds that stay inside the cluster, which run as
+/// usual.
 pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<AttemptResult> {
     let action = &attempt.action;
     let request = match action.kind {
@@ -89,7 +93,8 @@ fn message(key: &str, request: CapturedRequest) -> InboxMessage {
     }
 }
 
-/// Builds the request for an endpoint, and fails where a real attempt would. It reads no credentials.
+/// Builds the request for an endpoint, and fails where a real attempt would. It reads no
+/// credentials.
 fn to_endpoint(
     context: &ActionContext,
     attempt: &Attempt,
@@ -109,7 +114,8 @@ fn to_endpoint(
         .map_err(|error| AttemptResult::Failed { error })
 }
 
-/// The parts of a request that anyone who can read executions may see. The endpoint's URL and headers are left out.
+/// The parts of a request that anyone who can read executions may see. The endpoint's URL and
+/// headers are left out.
 pub(super) fn describe(request: Request) -> CapturedRequest {
     let encode = |fields: &[(String, String)]| {
         fields

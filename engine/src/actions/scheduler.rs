@@ -1,8 +1,9 @@
-//! A shard's scheduler, which runs on its owner. It fires timers and starts actions in order of due time, at a limited pace.
+//! A shard's scheduler, which runs on its owner. It fires timers and starts actions in order of due
+//! time, at a limited pace.
 //!
-//! `examine` finds what is due. `attempts` runs actions on this node, and `work` covers those of workers and people. A
-//! new owner rebuilds the schedule from the due time in the header of each bucket (the customers who share a hash), without
-//! decoding the customers.
+//! `examine` finds what is due. `attempts` runs actions on this node, and `work` covers those of
+//! workers and people. A new owner rebuilds the schedule from the due time in the header of each
+//! bucket (the customers who share a hash), without decoding the customers.
 
 mod attempts;
 mod blocked;
@@ -44,8 +45,8 @@ use turns::Turns;
 
 /// The most inputs that the scheduler has in flight, from sending them until they are applied.
 const PACE: usize = 256;
-/// How many customers are examined before the scheduler yields to other tasks. A pause or a resume can make millions due at
-/// once.
+/// How many customers are examined before the scheduler yields to other tasks. A pause or a resume
+/// can make millions due at once.
 const EXAMINED_AT_ONCE: usize = 256;
 /// The number of [`LeftAlone`] entries at which expired ones are removed.
 const LEFT_ALONE: usize = 4_096;
@@ -53,7 +54,8 @@ const LEFT_ALONE: usize = 4_096;
 const SCAN: usize = 4_096;
 /// The delay before failed work is retried.
 const LATER: Span = Span::from_seconds(5);
-/// The retry delay after a transient failure or an unknown outcome. A change to the execution ends it early.
+/// The retry delay after a transient failure or an unknown outcome. A change to the execution ends
+/// it early.
 const SOON: Span = Span(500_000);
 /// The longest sleep, because the clock can jump.
 const SLEEP_MAX: Duration = Duration::from_secs(5);
@@ -66,9 +68,11 @@ struct Sent {
     next: u64,
     /// The action whose result this is; `None` for a timer or a release.
     result_of: Option<u64>,
-    /// A copy of the attempt's result, to forward if a merge has moved the execution to another record.
+    /// A copy of the attempt's result, to forward if a merge has moved the execution to another
+    /// record.
     forward: Option<ForwardedResult>,
-    /// Whether the input is sent only once. Other inputs are retried if they leave the execution unchanged.
+    /// Whether the input is sent only once. Other inputs are retried if they leave the execution
+    /// unchanged.
     once: bool,
 }
 
@@ -99,38 +103,42 @@ struct Scheduler {
     busy: HashSet<(CustomerKey, ExecutionKey)>,
     left_alone: HashMap<(CustomerKey, ExecutionKey), LeftAlone>,
     attempting: HashSet<ActionId>,
-    /// Actions to start at once, ignoring their backoff, because their endpoint was saved again or their attempt was cancelled
-    /// before it started. They have already been counted towards the quota.
+    /// Actions to start at once, ignoring their backoff, because their endpoint was saved again or
+    /// their attempt was cancelled before it started. They have already been counted towards the
+    /// quota.
     hurried: HashSet<ActionId>,
-    /// Customers with a postponed message. They are examined after every decision, so that a message that is no longer wanted
-    /// is withdrawn at once. A new owner starts with an empty set, and withdraws such a message only when it is due.
+    /// Customers with a postponed message. They are examined after every decision, so that a
+    /// message that is no longer wanted is withdrawn at once. A new owner starts with an empty set,
+    /// and withdraws such a message only when it is due.
     postponed: HashSet<u64>,
-    /// The running attempts. An attempt that a pause or handover cancels before it starts yields `None`.
+    /// The running attempts. An attempt that a pause or handover cancels before it starts yields
+    /// `None`.
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
     blocked: blocked::Blocked,
-    /// Background tasks that complete merges and unlinks, and forward or resubmit results. `running` prevents duplicate merge
-    /// and unlink tasks.
+    /// Background tasks that complete merges and unlinks, and forward or resubmit results.
+    /// `running` prevents duplicate merge and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
     running: HashSet<(CustomerKey, LinkJob)>,
-    /// The hashes of records that a router has frozen for a merge, each with the time at which to check that the merge has
-    /// finished.
+    /// The hashes of records that a router has frozen for a merge, each with the time at which to
+    /// check that the merge has finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
     queues: AttemptQueues,
     /// The queue in which each running attempt takes up a place.
     slots: HashMap<ActionId, QueueKey>,
-    /// The priority of each outgoing action whose first attempt is unfinished. The execution's later actions on the same
-    /// channel reuse it, so that they cannot overtake.
+    /// The priority of each outgoing action whose first attempt is unfinished. The execution's
+    /// later actions on the same channel reuse it, so that they cannot overtake.
     priorities: HashMap<ActionId, Priority>,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     counter: u64,
-    /// The executions of resumed journeys. Each is sent one `Input::Release`, so that it evaluates any condition that was
-    /// skipped while the journey was on hold.
+    /// The executions of resumed journeys. Each is sent one `Input::Release`, so that it evaluates
+    /// any condition that was skipped while the journey was on hold.
     ///
-    /// This queue is lost in a restart. An execution with nothing else pending then evaluates its condition on the next signal.
+    /// This queue is lost in a restart. An execution with nothing else pending then evaluates its
+    /// condition on the next signal.
     releases: VecDeque<(CustomerKey, ExecutionKey)>,
     turns: Turns,
-    /// Whether timers are held while signals are resent after a restore. Such a hold can start only while the cluster is
-    /// suspended, so this never changes back to true.
+    /// Whether timers are held while signals are resent after a restore. Such a hold can start only
+    /// while the cluster is suspended, so this never changes back to true.
     is_held: bool,
     /// When this leadership began.
     started: Time,
@@ -183,7 +191,8 @@ pub async fn run(
         turns,
         parked: quota::Parked::new(),
     };
-    // If this node owned the shard before, clear its stale work board and resubmit any results that were never committed.
+    // If this node owned the shard before, clear its stale work board and resubmit any results that
+    // were never committed.
     scheduler.board.clear();
     for (action, _) in scheduler.context.outlet.results() {
         scheduler.resubmit(action);
@@ -196,7 +205,8 @@ pub async fn run(
     let turn_ended = scheduler.turns.ended();
     let mut outlet = scheduler.context.outlet.changes();
     let board = scheduler.board.clone();
-    // Declared outside the loop, because recreating this future would lose the shard's place in the semaphore's queue.
+    // Declared outside the loop, because recreating this future would lose the shard's place in the
+    // semaphore's queue.
     let mut turn = std::pin::pin!(Fuse::terminated());
     loop {
         let next_claim = scheduler.check_claims();
@@ -229,7 +239,8 @@ pub async fn run(
                 LetGo::Journey { workspace, journey } => scheduler.reopen(&workspace, &journey),
                 LetGo::Endpoint { workspace, name } => scheduler.hurry(&workspace, &name),
             },
-            // The channel cannot close while the scheduler holds a sender, so at least one reply was received.
+            // The channel cannot close while the scheduler holds a sender, so at least one reply
+            // was received.
             _ = answered.recv_many(&mut answers, PACE) => {
                 for (token, reply) in answers.drain(..) {
                     scheduler.answered(token, &reply);
@@ -238,18 +249,19 @@ pub async fn run(
             Some(done) = scheduler.attempts.join_next(), if !scheduler.attempts.is_empty() => {
                 match done {
                     Ok((attempt, result)) => scheduler.attempted(attempt, result),
-                    // Attempts catch their own panics, so this error means that the task was cancelled as the shard closed.
+                    // Attempts catch their own panics, so this error means that the task was
+                    // cancelled as the shard closed.
                     Err(error) => tracing::error!(%error, "an action's attempt failed with an internal error"),
                 }
             }
             Some(done) = scheduler.link_jobs.join_next(), if !scheduler.link_jobs.is_empty() => match done {
                 Ok(job) => scheduler.link_job_done(job),
-                // Stop the scheduler. The next leadership finds the unfinished merges in the state, and restarts their
-                // requests.
+                // Stop the scheduler. The next leadership finds the unfinished merges in the state,
+                // and restarts their requests.
                 Err(error) => return tracing::error!(%error, "a request of a merge failed"),
             },
-            // Fires when sending is paused or resumed, and on every other catalog change, so raising a quota wakes the loop
-            // too.
+            // Fires when sending is paused or resumed, and on every other catalog change, so
+            // raising a quota wakes the loop too.
             Ok(()) = outlet.changed() => scheduler.outlet_changed(),
             () = board.lease_changed() => {}
             () = tokio::time::sleep(sleep.min(next_claim)) => {}
@@ -290,7 +302,8 @@ impl Scheduler {
     /// Reschedules the customers with this hash after their state has changed.
     fn changed(&mut self, hash: u64, due: Option<Time>) {
         self.lag.changed(hash, due, &self.context);
-        // Examine the customer now if they have open work or a postponed message, because the change may have made it obsolete.
+        // Examine the customer now if they have open work or a postponed message, because the
+        // change may have made it obsolete.
         let due = if self.board.has(hash) || self.postponed.contains(&hash) {
             Some(self.context.env.clock.now())
         } else {
@@ -308,15 +321,16 @@ impl Scheduler {
         };
         let micros =
             due.since(self.context.env.clock.now()).0.clamp(0, SLEEP_MAX.as_micros() as i64);
-        // Work is due but cannot start, because too many inputs are in flight or the shard must wait for its turn. A reply or a
-        // turn will wake the loop, so don't spin.
+        // Work is due but cannot start, because too many inputs are in flight or the shard must
+        // wait for its turn. A reply or a turn will wake the loop, so don't spin.
         if micros == 0 && (self.sent.len() >= PACE || self.turns.is_waiting()) {
             return SLEEP_MAX;
         }
         Duration::from_micros(micros as u64)
     }
 
-    /// Starts due work, up to the in-flight limit. Returns true if it stopped early and must be called again.
+    /// Starts due work, up to the in-flight limit. Returns true if it stopped early and must be
+    /// called again.
     fn work(&mut self) -> bool {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
@@ -327,7 +341,8 @@ impl Scheduler {
         self.take_back(now);
         let mut budget = EXAMINED_AT_ONCE;
         self.fill(now, &mut budget);
-        // The executions of resumed journeys use at most half of the in-flight limit, so that timers keep firing.
+        // The executions of resumed journeys use at most half of the in-flight limit, so that
+        // timers keep firing.
         while self.sent.len() < PACE / 2 {
             let Some((who, key)) = self.releases.pop_front() else {
                 break;
@@ -411,7 +426,8 @@ impl Scheduler {
         if let (Some(result), Reply::Link(_) | Reply::NotFound(_)) = (sent.forward, reply) {
             return self.forward(ours, result);
         }
-        // A receipt with a log position proves that the execution changed, so the customer need not be unpacked.
+        // A receipt with a log position proves that the execution changed, so the customer need not
+        // be unpacked.
         let changed = matches!(reply, Reply::Receipt(receipt) if receipt.position.is_some())
             || self.next_of(&ours).is_none_or(|next| next != sent.next);
         match sent.result_of {
@@ -427,7 +443,8 @@ impl Scheduler {
             }
         }
         if !changed && !sent.once {
-            // The input could not be decided, perhaps because its version does not compile or the shard is closing.
+            // The input could not be decided, perhaps because its version does not compile or the
+            // shard is closing.
             let word = match reply {
                 Reply::Receipt(_) => "nothing to decide",
                 Reply::Refused(why) | Reply::NotFound(why) => why,
@@ -446,8 +463,9 @@ impl Scheduler {
             if self.left_alone.len() >= LEFT_ALONE {
                 self.left_alone.retain(|_, left| left.until > now);
             }
-            // Retry sooner after a transient failure, and end the wait as soon as the execution changes: a proposal that timed
-            // out may still be applied, and the work after it must not be delayed.
+            // Retry sooner after a transient failure, and end the wait as soon as the execution
+            // changes: a proposal that timed out may still be applied, and the work after it must
+            // not be delayed.
             let passes = matches!(
                 reply,
                 Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
@@ -461,9 +479,9 @@ impl Scheduler {
         self.look(hash);
     }
 
-    /// Returns a number that changes whenever an input takes effect: the execution's next event number in the committed state.
-    /// A key with run 0 stands for the customer's queue of signals for a paused journey, and yields that queue's progress
-    /// counter.
+    /// Returns a number that changes whenever an input takes effect: the execution's next event
+    /// number in the committed state. A key with run 0 stands for the customer's queue of signals
+    /// for a paused journey, and yields that queue's progress counter.
     fn next_of(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
         let state = self.context.state.lock();
         let bucket = state.here(who.hash).ok()??;

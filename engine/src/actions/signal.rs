@@ -1,5 +1,5 @@
-//! Sends the signals of `signal` actions, and Sojourn's own notifications. Their IDs derive from the action, so repeats are
-//! deduplicated.
+//! Sends the signals of `signal` actions, and Sojourn's own notifications. Their IDs derive from
+//! the action, so repeats are deduplicated.
 
 use super::attempt::{ActionContext, Attempt, defer};
 use super::backoff::Backoff;
@@ -38,7 +38,8 @@ pub trait SignalSender: Send + Sync {
     fn is_wanted(&self, workspace: &str, kind: &str) -> bool;
 }
 
-/// The signal of a `signal` action. It is refused if its recipient was erased at or after `known_since`.
+/// The signal of a `signal` action. It is refused if its recipient was erased at or after
+/// `known_since`.
 pub(crate) fn of(attempt: &Attempt, known_since: Time) -> Result<v1::Signal, String> {
     let to = recipient(attempt)?;
     let mut body = attempt.action.fields();
@@ -81,7 +82,8 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
         }
         Reply::Receipt(receipt) => AttemptResult::Done { detail: word(&receipt).to_owned() },
         Reply::Refused(error) | Reply::NotFound(error) => AttemptResult::Failed { error },
-        // The signal may have arrived anyway. Retrying is safe, because the recipient deduplicates it by ID.
+        // The signal may have arrived anyway. Retrying is safe, because the recipient deduplicates
+        // it by ID.
         other => postpone(format!("the customer's shard did not respond ({other:?})")),
     }
 }
@@ -96,7 +98,8 @@ async fn send(context: &ActionContext, attempt: &Attempt, known_since: Time) -> 
     }
 }
 
-/// If the action takes its recipient from the signal that caused it, the time at which that signal occurred.
+/// If the action takes its recipient from the signal that caused it, the time at which that signal
+/// occurred.
 async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
     let reads_signal = attempt.with_definition(|action, _| {
         action.to.iter().flat_map(|to| to.expressions()).any(|expression| expression.uses("signal"))
@@ -144,7 +147,8 @@ fn word(receipt: &v1::Receipt) -> &'static str {
     if receipt.duplicate { "sent before" } else { "sent" }
 }
 
-/// Sends a signal to an action's customer, and waits out an outage of their shard. Returns whether it was acknowledged.
+/// Sends a signal to an action's customer, and waits out an outage of their shard. Returns whether
+/// it was acknowledged.
 pub(super) async fn notify(
     context: &ActionContext,
     attempt: &Attempt,
@@ -162,7 +166,8 @@ pub(super) async fn notify(
         unless_erased_since: Some(attempt.known_since().0),
         ..v1::Signal::default()
     };
-    // Send from a separate task, so that the signal still reaches the next owner if this leadership ends.
+    // Send from a separate task, so that the signal still reaches the next owner if this leadership
+    // ends.
     let workspace = attempt.customer.workspace.clone();
     let sending = deliver(context.signals.clone(), workspace, attempt.key.journey.clone(), signal);
     tokio::spawn(sending).await.unwrap_or(false)
@@ -197,7 +202,8 @@ async fn deliver(
     false
 }
 
-/// Whether a reply means that the shard has no reachable owner, rather than that its owner rejected the signal.
+/// Whether a reply means that the shard has no reachable owner, rather than that its owner rejected
+/// the signal.
 fn is_outage(reply: &Reply) -> bool {
     match reply {
         Reply::NotOwner | Reply::Unknown(_) => true,

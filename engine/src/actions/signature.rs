@@ -13,14 +13,16 @@ const READER: GeneralPurpose = GeneralPurpose::new(
         .with_decode_allow_trailing_bits(true),
 );
 
-/// The maximum number of secrets: the old one, the new one and some to spare. Each adds a signature to the header.
+/// The maximum number of secrets: the old one, the new one and some to spare. Each adds a signature
+/// to the header.
 const SECRETS: usize = 4;
 
 /// Derives the signing keys from a secret.
 ///
-/// The standard form is `whsec_` followed by base64. Without the prefix, some receivers decode the text and others use it
-/// literally, so it yields both keys. For rotation, a text can hold several secrets, which all sign: one per line or, if any
-/// starts with `whsec_`, one per word. A multi-line text may also be a single secret, so it signs as a whole too.
+/// The standard form is `whsec_` followed by base64. Without the prefix, some receivers decode the
+/// text and others use it literally, so it yields both keys. For rotation, a text can hold several
+/// secrets, which all sign: one per line or, if any starts with `whsec_`, one per word. A
+/// multi-line text may also be a single secret, so it signs as a whole too.
 ///
 /// # Errors
 /// A secret is empty or invalid. The message never quotes it.
@@ -79,7 +81,8 @@ fn keys_of_one(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(decoded.into_iter().chain([secret.as_bytes().to_vec()]).collect())
 }
 
-/// The value of the header `webhook-signature`: HMAC-SHA256 over `id.timestamp.body`, with each key.
+/// The value of the header `webhook-signature`: HMAC-SHA256 over `id.timestamp.body`, with each
+/// key.
 ///
 /// # Errors
 /// As [`keys`].
@@ -114,8 +117,8 @@ pub fn is_signed(
     Ok(matches(&accepted_keys(secret)?, &[before.as_bytes(), body], &given))
 }
 
-/// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments in a file of secrets, which
-/// an attacker could guess.
+/// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments
+/// in a file of secrets, which an attacker could guess.
 fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let lines = secret_lines(secret);
     let is_standard = |text: &str| text.split_whitespace().any(|word| word.starts_with("whsec_"));
@@ -128,7 +131,8 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
         return keys(&words.collect::<Vec<_>>().join(" "));
     }
     let all = keys(secret)?;
-    // A single secret yields at most two keys, both derived from the whole text, so nothing needs filtering out.
+    // A single secret yields at most two keys, both derived from the whole text, so nothing needs
+    // filtering out.
     if all.len() <= 2 {
         return Ok(all);
     }
@@ -137,8 +141,8 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(accepted)
 }
 
-/// The lines of a secret that may be used as keys. A multi-line secret loses its comments, PEM boundaries and very short lines
-/// such as JSON braces.
+/// The lines of a secret that may be used as keys. A multi-line secret loses its comments, PEM
+/// boundaries and very short lines such as JSON braces.
 pub fn secret_lines(secret: &str) -> Vec<&str> {
     let mut lines: Vec<&str> =
         secret.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
@@ -149,8 +153,8 @@ pub fn secret_lines(secret: &str) -> Vec<&str> {
     lines
 }
 
-/// Whether a header holds the body's HMAC-SHA256 in hexadecimal or base64, optionally after `sha256=`. The secret is used as
-/// text.
+/// Whether a header holds the body's HMAC-SHA256 in hexadecimal or base64, optionally after
+/// `sha256=`. The secret is used as text.
 pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     let header = header.trim();
     let given = header.strip_prefix("sha256=").unwrap_or(header);
@@ -159,7 +163,8 @@ pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
 
-/// Whether any `given` signature is the HMAC of `parts` under any of `keys`. The comparisons take constant time.
+/// Whether any `given` signature is the HMAC of `parts` under any of `keys`. The comparisons take
+/// constant time.
 fn matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
     let mut found = false;
     for key in keys {

@@ -1,5 +1,6 @@
-//! Finds the rate that a throttling relay accepts. After a refusal, sending pauses and resumes just below the rate that
-//! was getting through. The rate then rises, slowly at first, until the next refusal or until it is unlimited again.
+//! Finds the rate that a throttling relay accepts. After a refusal, sending pauses and resumes just
+//! below the rate that was getting through. The rate then rises, slowly at first, until the next
+//! refusal or until it is unlimited again.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,8 +16,8 @@ const SLOWEST: f64 = 0.2;
 const DOUBLED: Duration = Duration::from_secs(20);
 /// The limit is lifted after this long without a refusal.
 const LIFTED: Duration = Duration::from_secs(90);
-/// How late an attempt may start without delaying the following ones. Timers fire slightly late, which would otherwise lower
-/// the rate.
+/// How late an attempt may start without delaying the following ones. Timers fire slightly late,
+/// which would otherwise lower the rate.
 const SLACK: Duration = Duration::from_millis(20);
 
 #[derive(Default)]
@@ -40,7 +41,8 @@ impl Limit {
         let calm = now.saturating_duration_since(self.resumes);
         let known = match self.accepted {
             _ if calm >= LIFTED => f64::INFINITY,
-            // If nothing was accepted, keep the previous rate: an outage says nothing about the relay's limit.
+            // If nothing was accepted, keep the previous rate: an outage says nothing about the
+            // relay's limit.
             0 => self.refused,
             accepted => self.refused.min(accepted as f64),
         };
@@ -65,7 +67,8 @@ impl Throttle {
         }
     }
 
-    /// Returns the time slot of an attempt that sent nothing, so that the next attempt can start sooner.
+    /// Returns the time slot of an attempt that sent nothing, so that the next attempt can start
+    /// sooner.
     pub fn refund(&mut self, now: Instant) {
         if let Some(limit) = &mut self.limit {
             let used = limit.next.saturating_duration_since(limit.resumes);
@@ -109,8 +112,8 @@ impl Throttle {
 mod tests {
     use super::*;
 
-    /// Sends up to 1,000 messages a second to a relay that accepts `quota(second)` in any second. Returns the numbers of
-    /// attempts and of accepted messages.
+    /// Sends up to 1,000 messages a second to a relay that accepts `quota(second)` in any second.
+    /// Returns the numbers of attempts and of accepted messages.
     fn send(seconds: u64, quota: impl Fn(u64) -> usize) -> (usize, usize) {
         let start = Instant::now();
         let mut throttle = Throttle::default();

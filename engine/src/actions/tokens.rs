@@ -1,4 +1,5 @@
-//! OAuth 2 access tokens. Each node keeps one per endpoint, in memory only, and fetches it once for all waiting calls.
+//! OAuth 2 access tokens. Each node keeps one per endpoint, in memory only, and fetches it once for
+//! all waiting calls.
 
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
@@ -12,8 +13,9 @@ const RENEW_BEFORE: Duration = Duration::from_secs(60);
 /// The pause after a failed token request. It doubles with each further failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
-/// The most rejected tokens that are replaced within [`REPLACEMENT_WINDOW`]. A 401 can also mean a missing scope, which no new
-/// token fixes, and providers lock out clients that request too many tokens.
+/// The most rejected tokens that are replaced within [`REPLACEMENT_WINDOW`]. A 401 can also mean a
+/// missing scope, which no new token fixes, and providers lock out clients that request too many
+/// tokens.
 const REPLACEMENTS: usize = 4;
 const REPLACEMENT_WINDOW: Duration = Duration::from_secs(600);
 
@@ -36,7 +38,8 @@ struct Token {
 pub(super) struct TokenCache {
     /// A hash of the client and secrets that the state belongs to.
     grant: Vec<u8>,
-    /// When the endpoint was last saved, as of the latest request. A new value ends any pause after a failure.
+    /// When the endpoint was last saved, as of the latest request. A new value ends any pause after
+    /// a failure.
     put_at: i64,
     token: Option<Token>,
     refresh_token: Option<String>,
@@ -47,7 +50,8 @@ pub(super) struct TokenCache {
 }
 
 impl TokenCache {
-    /// Forgets the token if the client or its secrets have changed, and ends any pause if the endpoint was updated.
+    /// Forgets the token if the client or its secrets have changed, and ends any pause if the
+    /// endpoint was updated.
     pub fn adopt(&mut self, grant: &[&str], put_at: i64) {
         let grant = Sha256::digest(grant.join("\0")).to_vec();
         if self.grant != grant {

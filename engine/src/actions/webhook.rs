@@ -1,4 +1,5 @@
-//! Sends an action to its endpoint, and decides what a failure means for the action and for the endpoint.
+//! Sends an action to its endpoint, and decides what a failure means for the action and for the
+//! endpoint.
 
 mod assertion;
 mod auth;
@@ -61,8 +62,8 @@ fn permanent(error: String, seen: EndpointHealth) -> Failed {
     Failed { seen, is_final: true, ..unsent(error) }
 }
 
-/// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the retries end after minutes rather
-/// than days.
+/// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the
+/// retries end after minutes rather than days.
 pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
     let name = &attempt.action.to;
     let error =
@@ -109,7 +110,8 @@ pub(super) async fn run(
             let took_effect = seen == EndpointHealth::Done;
             turn.ended(seen);
             if !took_effect && endpoints.was_put_since(workspace, &endpoint) {
-                // The endpoint has been saved again since, so this failure neither counts nor delays the retry.
+                // The endpoint has been saved again since, so this failure neither counts nor
+                // delays the retry.
                 AttemptResult::Deferred { error, next: clock::wall() }
             } else if gone || is_final {
                 AttemptResult::Failed { error }
@@ -162,7 +164,8 @@ fn status_line(status: http::StatusCode) -> String {
     }
 }
 
-/// Classifies an unsuccessful response: the endpoint is gone, busy or failing, or it has declined only this request.
+/// Classifies an unsuccessful response: the endpoint is gone, busy or failing, or it has declined
+/// only this request.
 fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> Failed {
     use http::StatusCode as S;
     let error = format!("{url} answered {}{text}", status_line(status));
@@ -179,8 +182,8 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
             counts: true,
             rest,
             seen: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
-                // Let `Retry-After` pause the whole endpoint only for gateway errors, which affect every request. Other errors
-                // may concern only this one.
+                // Let `Retry-After` pause the whole endpoint only for gateway errors, which affect
+                // every request. Other errors may concern only this one.
                 let all = matches!(status, S::BAD_GATEWAY | S::GATEWAY_TIMEOUT);
                 EndpointHealth::Failing {
                     error: error.clone(),
@@ -195,7 +198,8 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
     }
 }
 
-/// Parses `Retry-After` as seconds or a date (RFC 9110), capped at three days. Returns zero if it is invalid.
+/// Parses `Retry-After` as seconds or a date (RFC 9110), capped at three days. Returns zero if it
+/// is invalid.
 fn retry_after(value: &str, now: Time) -> Duration {
     let value = value.trim();
     // Some APIs send fractions of a second.

@@ -1,7 +1,9 @@
-//! A shard's open calls, which workers lease, and its open tasks, which people complete. Only the owner has a board.
+//! A shard's open calls, which workers lease, and its open tasks, which people complete. Only the
+//! owner has a board.
 //!
-//! Everything except the leases can be rebuilt from the state. A planned handover records each lease as its call's due time.
-//! After a crash, a call may be delivered twice, and the first result counts.
+//! Everything except the leases can be rebuilt from the state. A planned handover records each
+//! lease as its call's due time. After a crash, a call may be delivered twice, and the first result
+//! counts.
 
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
@@ -16,8 +18,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
-/// Extra time added to a lease when the shard is handed over. A worker's extension is lost if it arrives during the handover,
-/// so the lease must last until the following extension.
+/// Extra time added to a lease when the shard is handed over. A worker's extension is lost if it
+/// arrives during the handover, so the lease must last until the following extension.
 const LEASE_GRACE: Span = Span::from_seconds(5);
 
 /// One call or task that is open.
@@ -97,7 +99,8 @@ struct Inner {
     free: BTreeMap<CallQueue, BTreeSet<u64>>,
     /// Leased calls, ordered by when their leases expire.
     leased: BTreeSet<(Time, u64)>,
-    /// The calls whose lease expiry has been stored as their due time, so that the lease survives a handover or merge.
+    /// The calls whose lease expiry has been stored as their due time, so that the lease survives a
+    /// handover or merge.
     recorded: HashMap<u64, Time>,
     counter: u64,
 }
@@ -269,7 +272,8 @@ impl WorkBoard {
         self.next_expiry().is_some()
     }
 
-    /// Returns the leased calls and when their leases end, which the caller must commit as their due times.
+    /// Returns the leased calls and when their leases end, which the caller must commit as their
+    /// due times.
     pub(crate) fn record_leases(&self) -> Vec<(WorkItem, Time)> {
         let inner = &mut *self.inner.lock();
         let mut leases = Vec::new();
@@ -281,7 +285,8 @@ impl WorkBoard {
         leases
     }
 
-    /// Whether `due` is only the stored expiry of the call's current lease, rather than the time of a retry.
+    /// Whether `due` is only the stored expiry of the call's current lease, rather than the time of
+    /// a retry.
     pub(super) fn is_recorded(&self, item: &WorkItem, due: Time) -> bool {
         let inner = self.inner.lock();
         let number = inner.number_of(item);
@@ -303,7 +308,8 @@ impl WorkBoard {
         self.customers.store(inner.of.len(), Ordering::Relaxed);
     }
 
-    /// Whether an item is on the board but not available to workers: either a leased call or a task.
+    /// Whether an item is on the board but not available to workers: either a leased call or a
+    /// task.
     pub(crate) fn is_leased(&self, item: &WorkItem) -> bool {
         let inner = self.inner.lock();
         let number = inner
@@ -333,7 +339,8 @@ impl WorkBoard {
         self.inner.lock().leased.first().map(|(until, _)| *until)
     }
 
-    /// Removes and returns the calls whose leases have expired. The scheduler offers each call again as a new attempt.
+    /// Removes and returns the calls whose leases have expired. The scheduler offers each call
+    /// again as a new attempt.
     pub(super) fn expired(&self, now: Time) -> Vec<WorkItem> {
         let mut expired = Vec::new();
         if self.next_expiry().is_none_or(|until| until > now) {

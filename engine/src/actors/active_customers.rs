@@ -30,7 +30,8 @@ enum State {
     Idle(Box<AwakeCustomer>),
     /// The customer is handling a request, and these requests are queued behind it.
     Busy(VecDeque<Request>),
-    /// Like `Busy`, but the pending state is invalid. When the turn ends, the queued requests start from the committed state.
+    /// Like `Busy`, but the pending state is invalid. When the turn ends, the queued requests start
+    /// from the committed state.
     Stale(VecDeque<Request>),
 }
 
@@ -39,7 +40,8 @@ struct Row {
     state: State,
     used: Instant,
     stay: Stay,
-    /// The number of decision IDs issued before the customer woke. All of its decisions since then have higher IDs.
+    /// The number of decision IDs issued before the customer woke. All of its decisions since then
+    /// have higher IDs.
     since: u64,
 }
 
@@ -59,7 +61,8 @@ pub struct ActiveCustomers {
 #[derive(Default)]
 struct Inner {
     session: Option<Arc<Session>>,
-    /// The hasher is fixed so that simulations are reproducible: iteration order decides which requests are rerouted first.
+    /// The hasher is fixed so that simulations are reproducible: iteration order decides which
+    /// requests are rerouted first.
     customers: HashMap<CustomerKey, Row, FixedState>,
     /// Customers that had requests in flight when their pending state was discarded.
     left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
@@ -143,8 +146,8 @@ impl Inner {
         if unstarted.is_some() || matches!(row.state, State::Idle(_)) {
             self.customers.remove(key);
         } else {
-            // Keep the row until its turn ends. A customer that was reloaded now could miss the decision that this turn is
-            // about to propose.
+            // Keep the row until its turn ends. A customer that was reloaded now could miss the
+            // decision that this turn is about to propose.
             row.state = State::Stale(VecDeque::new());
         }
     }
@@ -167,7 +170,8 @@ impl ActiveCustomers {
         ActiveCustomers { node_in_flight, shard_in_flight: Arc::default(), inner: Mutex::default() }
     }
 
-    /// Begins or ends a leadership. The previous leadership's customers are dropped, and their waiting requests are rerouted.
+    /// Begins or ends a leadership. The previous leadership's customers are dropped, and their
+    /// waiting requests are rerouted.
     pub fn set_session(&self, session: Option<Arc<Session>>) {
         let mut inner = self.inner.lock();
         let mut old = std::mem::take(&mut *inner);
@@ -194,8 +198,8 @@ impl ActiveCustomers {
         self.inner.lock().session.clone()
     }
 
-    /// Queues a request, and wakes its customer if necessary. Returns the request at once if too many are in flight or this
-    /// node does not own the shard.
+    /// Queues a request, and wakes its customer if necessary. Returns the request at once if too
+    /// many are in flight or this node does not own the shard.
     pub fn submit(
         &self,
         customer: CustomerKey,
@@ -205,7 +209,8 @@ impl ActiveCustomers {
         self.send(customer, input, responder, true)
     }
 
-    /// Like [`Self::submit`], for internal inputs such as timers and results, which are exempt from the limits.
+    /// Like [`Self::submit`], for internal inputs such as timers and results, which are exempt from
+    /// the limits.
     pub fn submit_inner(
         &self,
         customer: CustomerKey,
@@ -270,14 +275,16 @@ impl ActiveCustomers {
         unlock(inner);
     }
 
-    /// Moves the turns that are ready into `turns`, which must be empty, and registers `waker` for the next ready turn.
+    /// Moves the turns that are ready into `turns`, which must be empty, and registers `waker` for
+    /// the next ready turn.
     pub(super) fn take_ready(&self, turns: &mut Vec<Turn>, waker: &Waker) {
         let mut inner = self.inner.lock();
         std::mem::swap(&mut inner.ready, turns);
         inner.waker.get_or_insert_with(|| waker.clone());
     }
 
-    /// Ends a customer's turn, and makes its next one ready. If the turn `failed`, the pending state is discarded.
+    /// Ends a customer's turn, and makes its next one ready. If the turn `failed`, the pending
+    /// state is discarded.
     pub(super) fn end_turn(&self, mut customer: Box<AwakeCustomer>, failed: bool) {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;
@@ -315,7 +322,8 @@ impl ActiveCustomers {
         unlock(guard);
     }
 
-    /// Waits until the turns that are running now have ended, and their decisions have been applied or ignored.
+    /// Waits until the turns that are running now have ended, and their decisions have been applied
+    /// or ignored.
     pub async fn finish_decisions(&self) {
         let is_busy = |row: &Row| !matches!(row.state, State::Idle(_));
         {
@@ -388,7 +396,8 @@ impl ActiveCustomers {
         inner.arrivals.tick(stays, keep);
     }
 
-    /// Passivates the customers that have been idle since `since`, and the least recently used ones beyond `keep`.
+    /// Passivates the customers that have been idle since `since`, and the least recently used ones
+    /// beyond `keep`.
     fn passivate(&self, since: Instant, keep: usize) {
         let mut inner = self.inner.lock();
         let is_idle = |row: &Row| matches!(row.state, State::Idle(_));

@@ -51,8 +51,8 @@ impl Arrivals {
         Stay::Newcomer { first_signal: self.swept.remove(hash), sweeps: self.sweeps }
     }
 
-    /// Records an input. A second signal makes the customer a regular only if it arrives on its own (`is_alone`), because
-    /// adjacent rows of an import arrive together.
+    /// Records an input. A second signal makes the customer a regular only if it arrives on its own
+    /// (`is_alone`), because adjacent rows of an import arrive together.
     pub(super) fn input(&mut self, stay: &mut Stay, input: &Input, is_alone: bool) {
         let (Stay::Newcomer { first_signal, .. }, Input::Signal { sent, .. }) = (&mut *stay, input)
         else {
@@ -67,8 +67,8 @@ impl Arrivals {
         }
     }
 
-    /// Whether a customer that has become idle keeps the actors of its executions. Otherwise the next customer gets them,
-    /// while they are still in the processor's cache.
+    /// Whether a customer that has become idle keeps the actors of its executions. Otherwise the
+    /// next customer gets them, while they are still in the processor's cache.
     pub(super) fn keeps_actors(&self, stay: Stay) -> bool {
         match stay {
             Stay::Regular => true,
@@ -87,8 +87,8 @@ impl Arrivals {
         is_due
     }
 
-    /// Whether this sweep passivates an idle customer. A newcomer survives its first sweep, so that its decision can be
-    /// applied and the inputs that follow from it can arrive.
+    /// Whether this sweep passivates an idle customer. A newcomer survives its first sweep, so that
+    /// its decision can be applied and the inputs that follow from it can arrive.
     pub(super) fn sweep(&mut self, hash: u64, stay: Stay, keep: usize) -> bool {
         let Stay::Newcomer { first_signal, sweeps } = stay else {
             return false;
@@ -100,8 +100,8 @@ impl Arrivals {
         leaves
     }
 
-    /// Recounts the newcomers among the `awake` customers, and ends a flood if few customers have woken since the last call.
-    /// The shard's actor calls this every few seconds.
+    /// Recounts the newcomers among the `awake` customers, and ends a flood if few customers have
+    /// woken since the last call. The shard's actor calls this every few seconds.
     pub(super) fn tick(&mut self, awake: impl Iterator<Item = Stay>, keep: usize) {
         self.newcomers = awake.filter(|stay| !matches!(stay, Stay::Regular)).count();
         if std::mem::take(&mut self.since_tick) < sweep_every(keep) {

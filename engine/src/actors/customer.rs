@@ -56,7 +56,8 @@ pub(super) struct AwakeCustomer {
     /// decision includes them, so that every replica can load them without reading the disk.
     returning: Option<Bytes>,
     unread: Unread,
-    /// The summary of the customer's earlier signals, and the catalog position that it was read for.
+    /// The summary of the customer's earlier signals, and the catalog position that it was read
+    /// for.
     recalled: Option<(u64, Activity)>,
     rows: repeated_rows::KnownRows,
     /// The execution whose queue last rejected a signal.
@@ -94,7 +95,8 @@ impl AwakeCustomer {
 
     /// Replies to a request directly, or proposes a decision whose receipt will be the reply.
     ///
-    /// A future is as large as its largest branch and is copied several times, so the rarer branches are boxed throughout.
+    /// A future is as large as its largest branch and is copied several times, so the rarer
+    /// branches are boxed throughout.
     pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), Fault> {
         if let Err(error) = self.load().await {
             return self.respond(request, Err(error)).map(drop);

@@ -1,5 +1,5 @@
-//! Runs the turns of all of a shard's customers in one task. A customer that waits, for an execution's actor or for the
-//! disk, holds up nobody else.
+//! Runs the turns of all of a shard's customers in one task. A customer that waits, for an
+//! execution's actor or for the disk, holds up nobody else.
 
 use super::active_customers::{ActiveCustomers, Turn};
 use super::customer::AwakeCustomer;

@@ -1,8 +1,8 @@
-//! The actor for one active execution, which runs on the owner and decides its part of each input on its own pending
-//! state.
+//! The actor for one active execution, which runs on the owner and decides its part of each input
+//! on its own pending state.
 //!
-//! It receives the customer as a value and calls no other actor. If it panics, it hands its input to its
-//! supervisor, [`super::shard::ShardActor`], which restarts it.
+//! It receives the customer as a value and calls no other actor. If it panics, it hands its input
+//! to its supervisor, [`super::shard::ShardActor`], which restarts it.
 
 mod recovery;
 mod spares;
@@ -29,8 +29,8 @@ pub struct ExecutionActor;
 
 /// Asks an execution to decide its part of an input.
 pub struct Decide {
-    /// The execution's state, sent only with its first input after waking. The inner value is `None` if this input starts
-    /// the execution.
+    /// The execution's state, sent only with its first input after waking. The inner value is
+    /// `None` if this input starts the execution.
     pub wakes_with: Option<Option<Arc<Execution>>>,
     pub input: Arc<Input>,
     /// The customer as it is now.
@@ -43,11 +43,13 @@ pub struct Decide {
     pub start: Option<Start>,
     /// For a migration: the version to move to.
     pub target: Option<Box<MigrationTarget>>,
-    /// Whether the signal is for other executions, so that this one only sees the change to the customer.
+    /// Whether the signal is for other executions, so that this one only sees the change to the
+    /// customer.
     pub touched: bool,
     /// How to handle this input, given the panics that it has already caused.
     pub recovery: Recovery,
-    /// Receives the part, or `None` if the supervisor gives up. It is dropped only if the supervisor stops.
+    /// Receives the part, or `None` if the supervisor gives up. It is dropped only if the
+    /// supervisor stops.
     pub reply: oneshot::Sender<Option<Result<Decided, Refusal>>>,
 }
 

@@ -58,8 +58,9 @@ impl Supervisor {
     }
 }
 
-/// Supervises the shards' actors. A failure ends that shard's leadership, and [`crate::owner::Shard::run`] starts the next
-/// one from the committed state, if this node is still the owner.
+/// Supervises the shards' actors. A failure ends that shard's leadership, and
+/// [`crate::owner::Shard::run`] starts the next one from the committed state, if this node is still
+/// the owner.
 pub struct NodeActor;
 
 impl Actor for NodeActor {

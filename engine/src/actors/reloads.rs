@@ -1,4 +1,5 @@
-//! Reads evicted customers from history in small batches, because waking a blocking thread costs more than one read.
+//! Reads evicted customers from history in small batches, because waking a blocking thread costs
+//! more than one read.
 
 use crate::shard::context::ShardContext;
 use crate::shard::customer::Bucket;
@@ -8,7 +9,8 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// The maximum number of reads in a batch. Batches run concurrently, so a slow disk still gets parallel reads.
+/// The maximum number of reads in a batch. Batches run concurrently, so a slow disk still gets
+/// parallel reads.
 const BATCH: usize = 16;
 
 /// The result of [`read::bucket`].
@@ -20,8 +22,8 @@ type Answer = oneshot::Sender<Result<Reloaded, ReadError>>;
 pub(super) struct Reloads(Mutex<Vec<(u64, Answer)>>);
 
 impl Reloads {
-    /// Reads the customers of a hash. The first caller of each batch reads for the others, so callers must only be cancelled
-    /// together, as they are when a leadership ends.
+    /// Reads the customers of a hash. The first caller of each batch reads for the others, so
+    /// callers must only be cancelled together, as they are when a leadership ends.
     pub async fn read(&self, context: &Arc<ShardContext>, hash: u64) -> Result<Reloaded, String> {
         let (sender, answer) = oneshot::channel();
         let is_first = {

@@ -45,7 +45,8 @@ impl Session {
         context: Arc<ShardContext>,
         supervisor: ActorCell,
     ) -> Session {
-        // Epochs never decrease, so after a time repair the epoch may be in the future. The decision clock must not start there.
+        // Epochs never decrease, so after a time repair the epoch may be in the future. The
+        // decision clock must not start there.
         let last_at = context.state.lock().last_at;
         let latest = last_at.max(context.env.clock.now()).plus(NEGLIGIBLE);
         let start = match i64::try_from(epoch) {
@@ -98,7 +99,8 @@ impl Session {
         self.clock.store(now.0, Ordering::Release);
     }
 
-    /// The time for the next decision: the node's time, but no earlier than the shard's previous decision.
+    /// The time for the next decision: the node's time, but no earlier than the shard's previous
+    /// decision.
     pub fn at(&self) -> Time {
         let wall = self.context.env.clock.now().0;
         Time(wall.max(self.clock.fetch_max(wall, Ordering::AcqRel)))

@@ -1,5 +1,5 @@
-//! The shard actor, which supervises the actors of executions and passivates idle customers. There is one per
-//! leadership.
+//! The shard actor, which supervises the actors of executions and passivates idle customers. There
+//! is one per leadership.
 
 use super::active_customers::ActiveCustomers;
 use super::execution::{Crash, ExecutionActor, Recovery};
@@ -73,12 +73,14 @@ impl ShardArgs {
         let spawn = Actor::spawn_linked(None, ExecutionActor, (), myself.get_cell());
         let (actor, _) = Box::pin(spawn).await?;
         actor.cast(message)?;
-        // The replacement actor stops after this input. The customer acquires another for its next input.
+        // The replacement actor stops after this input. The customer acquires another for its next
+        // input.
         let _ = actor.drain();
         Ok(())
     }
 
-    /// Checks the next customers, and evicts those that have been idle for the deduplication window.
+    /// Checks the next customers, and evicts those that have been idle for the deduplication
+    /// window.
     fn evict_idle(&mut self) {
         let long_ago = self.context.env.clock.now().0 - self.context.dedup_window.0;
         let idle: Vec<(u64, Slot)> = {
@@ -117,7 +119,8 @@ impl ShardArgs {
             for customer in bucket.iter().flat_map(|bucket| bucket.iter()) {
                 let who = CustomerKey::of(hash, customer);
                 let input = Arc::new(Input::Evict);
-                // This fails if the node has lost the shard, and the next owner then evicts the customer.
+                // This fails if the node has lost the shard, and the next owner then evicts the
+                // customer.
                 let _ = self.customers.submit_inner(who, input, Responder::none());
             }
         }
@@ -134,8 +137,8 @@ impl Actor for ShardActor {
         myself: ActorRef<Tick>,
         args: ShardArgs,
     ) -> Result<ShardArgs, ActorProcessingErr> {
-        // Vary the interval by shard. Otherwise, shards that started together would tick together and delay signals on every
-        // core at once.
+        // Vary the interval by shard. Otherwise, shards that started together would tick together
+        // and delay signals on every core at once.
         let every =
             PASSIVATE_EVERY - Duration::from_millis(20) * u32::from(args.context.shard % 16);
         myself.send_interval(every, || Tick);

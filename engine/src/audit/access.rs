@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 /// The maximum number of rows for one change. The last row says how many were left out.
 const ROWS_MAX: usize = 500;
 
-/// One row for each thing that a change creates, updates or deletes. Routine upkeep produces no rows.
+/// One row for each thing that a change creates, updates or deletes. Routine upkeep produces no
+/// rows.
 pub(super) fn rows(
     mut start: AuditRow,
     state: &AccessState,
@@ -109,8 +110,8 @@ impl Rows {
         self.rows[index].object(workspace, kind, name)
     }
 
-    /// Adds a row about a principal. If `place` is `None`, the row belongs to the service account's workspace or, for a person,
-    /// to the request's. People appear only by ID.
+    /// Adds a row about a principal. If `place` is `None`, the row belongs to the service account's
+    /// workspace or, for a person, to the request's. People appear only by ID.
     fn about(&mut self, principal: &Principal, place: Option<&str>) -> &mut Row {
         let requested = self.start.workspace.clone();
         match &principal.account {
@@ -137,7 +138,8 @@ impl Rows {
                 self.about(principal, None).detail(detail).0.fields = fields;
             }
         }
-        // Changed grants get one row per workspace, so that no workspace's audit trail reveals another's grants.
+        // Changed grants get one row per workspace, so that no workspace's audit trail reveals
+        // another's grants.
         let grants = old.into_iter().chain(new).flat_map(|p| &p.grants);
         let places: BTreeSet<&str> = grants.map(|grant| grant.workspace.as_str()).collect();
         for place in places {
@@ -179,7 +181,8 @@ impl Rows {
     }
 }
 
-/// The fields that differ, apart from the grants and the times of the last login and last one-time code.
+/// The fields that differ, apart from the grants and the times of the last login and last one-time
+/// code.
 fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
     use sojourn_proto::audit::changed_fields;
     let mut fields = changed_fields(old, new);

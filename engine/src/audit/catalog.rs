@@ -1,7 +1,8 @@
 //! Describes catalog changes as audit rows.
 //!
-//! A change that is not listed here still gets a row if an operation proposed it, but without an object. Rows name the
-//! fields that changed and never their values, which may be secret or personal.
+//! A change that is not listed here still gets a row if an operation proposed it, but without an
+//! object. Rows name the fields that changed and never their values, which may be secret or
+//! personal.
 
 use super::{Operation, link, pseudonym_text};
 use crate::catalog::cluster::state_of;
@@ -312,8 +313,8 @@ fn secret<'a>(
     row.object(workspace, "secret", name).detail(detail)
 }
 
-/// Describes a change to the suppression list. If it concerns a single address, the row carries that address's pseudonym,
-/// computed as for an `email` or `phone` identifier.
+/// Describes a change to the suppression list. If it concerns a single address, the row carries
+/// that address's pseudonym, computed as for an `email` or `phone` identifier.
 fn suppressions<'a>(
     row: &'a mut Row,
     state: &CatalogState,

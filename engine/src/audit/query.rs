@@ -19,8 +19,8 @@ pub fn read(
 ) -> Result<ReadChainResponse, Damaged> {
     let filter = request.filter.clone().unwrap_or_default();
     let operation = filter.operation.to_lowercase();
-    // Bounds are exclusive (time, row number) pairs. Row numbers start at 1, so a 0 includes the rows at `since` and excludes
-    // those at `until`.
+    // Bounds are exclusive (time, row number) pairs. Row numbers start at 1, so a 0 includes the
+    // rows at `since` and excludes those at `until`.
     let mut after = (filter.since.unwrap_or(0), 0);
     let mut before = (filter.until.unwrap_or(i64::MAX), 0);
     match request.from.as_ref().map(|from| (from.at, from.number)) {
@@ -54,7 +54,8 @@ pub fn position(row: &AuditRow) -> AuditPosition {
 
 fn matches(filter: &AuditFilter, operation: &str, row: &AuditRow) -> bool {
     let pseudonym = filter.pseudonym.as_str();
-    // A name in the filter can resolve to several comma-separated IDs, because a deleted principal's name can be reused.
+    // A name in the filter can resolve to several comma-separated IDs, because a deleted
+    // principal's name can be reused.
     let lists = |ids: &str, id: &str| ids.split(',').any(|one| one == id);
     (filter.actor.is_empty() || lists(&filter.actor, &row.principal.to_string()))
         && (operation.is_empty() || row.operation.to_lowercase().contains(operation))

@@ -7,9 +7,11 @@ use crate::shard::decision::Decision;
 use sojourn_proto::stored::{MergeId, cause::Cause, link_step::Step};
 use sojourn_proto::v1::AuditRow;
 
-/// The row for a decision that an operation asked for; `None` if the decision is routine processing.
+/// The row for a decision that an operation asked for; `None` if the decision is routine
+/// processing.
 ///
-/// Execution IDs contain an unkeyed hash of the customer's identifier, so rows name the journey and run instead.
+/// Execution IDs contain an unkeyed hash of the customer's identifier, so rows name the journey and
+/// run instead.
 pub(crate) fn row(
     operation: &Operation,
     decision: &Decision,

@@ -1,8 +1,9 @@
-//! The engine's part of the consent log, which lets a restore keep the opt-outs that are newer than its backup.
-//! `docs/decisions/0022-consent-log.md` explains the design.
+//! The engine's part of the consent log, which lets a restore keep the opt-outs that are newer than
+//! its backup. `docs/decisions/0022-consent-log.md` explains the design.
 //!
-//! Each replica notes its latest changes in a [`journal`]. [`shard_changes`] and [`list_changes`] turn those into the
-//! log's entries, and [`restore_customers`] and [`restore_list`] apply the entries to a backup.
+//! Each replica notes its latest changes in a [`journal`]. [`shard_changes`] and [`list_changes`]
+//! turn those into the log's entries, and [`restore_customers`] and [`restore_list`] apply the
+//! entries to a backup.
 
 pub mod journal;
 pub mod list_changes;
@@ -26,8 +27,8 @@ pub struct Logs {
     pub backup_at: i64,
     /// The log of the cluster that made the backup.
     pub own: Vec<ConsentSpan>,
-    /// The logs of other clusters that are related to the backup's cluster through restores. Any of them may be only a test
-    /// restore, so their logs can add opt-outs but not lift them.
+    /// The logs of other clusters that are related to the backup's cluster through restores. Any of
+    /// them may be only a test restore, so their logs can add opt-outs but not lift them.
     pub related: Vec<Vec<ConsentSpan>>,
 }
 
@@ -38,7 +39,8 @@ impl Logs {
     }
 }
 
-/// The hash that identifies a resent signal. It includes the customer, because signal IDs are unique only per customer.
+/// The hash that identifies a resent signal. It includes the customer, because signal IDs are
+/// unique only per customer.
 fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
     let customer = signal
         .identifiers
@@ -54,7 +56,8 @@ fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
     digest[..8].iter().fold(0, |n, b| n << 8 | u64::from(*b))
 }
 
-/// For a consent signal that is resent after a restore, the time at which it occurred according to the original cluster.
+/// For a consent signal that is resent after a restore, the time at which it occurred according to
+/// the original cluster.
 pub(crate) fn original_time(
     restored: &RestoredConsent,
     workspace: &str,
@@ -64,7 +67,8 @@ pub(crate) fn original_time(
     found.copied().map(Time)
 }
 
-/// Drops the original times of consent signals [`SIGNALS_KEPT`] after the restore, when no more resends are expected.
+/// Drops the original times of consent signals [`SIGNALS_KEPT`] after the restore, when no more
+/// resends are expected.
 pub(crate) fn expire_signals(restored: &mut Arc<RestoredConsent>, now: Time) {
     if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNALS_KEPT {
         Arc::make_mut(restored).signals.clear();

@@ -1,5 +1,6 @@
-//! Exports a shard up to its *mark*, the log position chosen for the backup. The pages contain the history up to the last
-//! checkpoint, that checkpoint, and the log from there to the mark. The shard keeps applying entries during the export.
+//! Exports a shard up to its *mark*, the log position chosen for the backup. The pages contain the
+//! history up to the last checkpoint, that checkpoint, and the log from there to the mark. The
+//! shard keeps applying entries during the export.
 
 use super::{hash_text, push_part};
 use crate::catalog::Catalog;
@@ -27,8 +28,8 @@ pub struct Pages {
     state: Box<dyn Iterator<Item = Result<Part, String>> + Send>,
 }
 
-/// The timestamp for a backup. Fails until the cluster has confirmed this node's clock, because the timestamp decides which
-/// older backups are deleted.
+/// The timestamp for a backup. Fails until the cluster has confirmed this node's clock, because the
+/// timestamp decides which older backups are deleted.
 fn confirmed_time() -> Result<i64, String> {
     let now = clock::confirmed().ok_or("this node's time is not confirmed yet")?;
     Ok(now.0)
@@ -157,11 +158,12 @@ impl Pages {
     }
 }
 
-/// Pauses the shard's merges, waits briefly for any step in flight, and returns the number of merge steps applied so far.
+/// Pauses the shard's merges, waits briefly for any step in flight, and returns the number of merge
+/// steps applied so far.
 ///
-/// A merge spans shards, so a backup must capture every shard at the same point in its merges. The caller pauses all shards
-/// before it snapshots any, and checks afterwards that no count has changed. That check is the guarantee; the pause only makes
-/// it likely to pass.
+/// A merge spans shards, so a backup must capture every shard at the same point in its merges. The
+/// caller pauses all shards before it snapshots any, and checks afterwards that no count has
+/// changed. That check is the guarantee; the pause only makes it likely to pass.
 pub async fn pause_merges(shard: &Shard) -> u64 {
     shard.context.merges.pause();
     let in_flight = shard.context.merges.last_step();
@@ -172,8 +174,8 @@ pub async fn pause_merges(shard: &Shard) -> u64 {
     shard.context.state.lock().merge_steps
 }
 
-/// Resumes merges after the shard's backup position is fixed. Returns the number of merge steps applied, to compare with
-/// [`pause_merges`].
+/// Resumes merges after the shard's backup position is fixed. Returns the number of merge steps
+/// applied, to compare with [`pause_merges`].
 pub fn resume_merges(shard: &Shard) -> u64 {
     let steps = shard.context.state.lock().merge_steps;
     shard.context.merges.resume();

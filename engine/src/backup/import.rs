@@ -62,7 +62,8 @@ pub fn take_catalog_pages(catalog: &mut CatalogDecoder, pages: &[u8]) -> Result<
     })
 }
 
-/// Copies the audit rows from the catalog's pages into `history`. They are synced to disk by the catalog's first checkpoint.
+/// Copies the audit rows from the catalog's pages into `history`. They are synced to disk by the
+/// catalog's first checkpoint.
 ///
 /// # Errors
 /// As [`take_pages`].

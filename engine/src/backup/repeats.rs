@@ -1,5 +1,6 @@
-//! Finds signals between customers that a restored cluster must resend. Shards are backed up one after another, so a signal can
-//! be recorded as sent in one shard but be missing from the recipient's. It is resent with its original ID.
+//! Finds signals between customers that a restored cluster must resend. Shards are backed up one
+//! after another, so a signal can be recorded as sent in one shard but be missing from the
+//! recipient's. It is resent with its original ID.
 
 use crate::actions::attempt::Attempt;
 use crate::actions::signal;
@@ -14,7 +15,8 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::stored::RepeatedSignal;
 use std::collections::HashMap;
 
-/// The signals that customers of a shard have sent since a time. All of its history must be in the store.
+/// The signals that customers of a shard have sent since a time. All of its history must be in the
+/// store.
 ///
 /// # Errors
 /// State or history cannot be read.
@@ -82,7 +84,8 @@ fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> R
     Ok(())
 }
 
-/// Whether history has a signal's receipt. Returns false if in doubt, because resending is harmless.
+/// Whether history has a signal's receipt. Returns false if in doubt, because resending is
+/// harmless.
 pub fn has_arrived(history: &Store, shards: u16, sent: &RepeatedSignal) -> bool {
     let signal = sent.signal.clone().unwrap_or_default();
     Input::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {

@@ -1,4 +1,5 @@
-//! Reads and changes the records of shards that are being restored, before they are stored. All functions here block.
+//! Reads and changes the records of shards that are being restored, before they are stored. All
+//! functions here block.
 
 use crate::erasure::{RecordId, tombstone};
 use crate::shard::apply::apply;
@@ -26,8 +27,8 @@ impl<'a> Restore<'a> {
         &self.shards[usize::from(shard_of(id.hash, self.shards.len() as u16).0)]
     }
 
-    /// Reads a record or tombstone. If it has been evicted from memory, also returns its bucket's encoded bytes, which
-    /// [`Self::decide`] needs as `returned`.
+    /// Reads a record or tombstone. If it has been evicted from memory, also returns its bucket's
+    /// encoded bytes, which [`Self::decide`] needs as `returned`.
     pub fn record(&self, id: RecordId) -> Result<(Option<CustomerState>, Option<Bytes>), String> {
         let (bucket, packed) =
             read::bucket(&*self.shard(id).0, id.hash).map_err(|e| e.to_string())?;
@@ -35,7 +36,8 @@ impl<'a> Restore<'a> {
         Ok((record, packed))
     }
 
-    /// Changes a record with a decision, so that rebuilding the shard from its history gives the same state.
+    /// Changes a record with a decision, so that rebuilding the shard from its history gives the
+    /// same state.
     pub fn decide(
         &mut self,
         (workspace, key): (&str, Identifier),

@@ -25,7 +25,8 @@ use sojourn_proto::v1::{self, RestoreInfo, SendingPause, WorkspaceState};
 /// Added to a hook's generation to give it a URL that no renewal has used.
 const UNUSED_GENERATION: u32 = 1 << 20;
 
-/// Extracts the state that a restore must not undo, such as pauses and revoked access. The caller fills in `index`.
+/// Extracts the state that a restore must not undo, such as pauses and revoked access. The caller
+/// fills in `index`.
 pub fn snapshot(state: &CatalogState) -> Stops {
     let pauses = state
         .sending
@@ -81,8 +82,8 @@ pub fn snapshot(state: &CatalogState) -> Stops {
     stops
 }
 
-/// Applies pauses, revocations and other stops that are newer than the backup to its catalog, and describes the changes in
-/// `info`.
+/// Applies pauses, revocations and other stops that are newer than the backup to its catalog, and
+/// describes the changes in `info`.
 pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     pause(catalog, &stops, &mut info.carried);
     let backup = state_of(catalog);
@@ -111,7 +112,8 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
         access::restrict(catalog, later, info);
     }
     if !info.carried.is_empty() {
-        // Raising the feature level is safe: the original cluster must have reached it, or it would not have recorded `stops`.
+        // Raising the feature level is safe: the original cluster must have reached it, or it would
+        // not have recorded `stops`.
         catalog.level = catalog.level.max(Feature::CarriedStops.min_level());
     }
 
@@ -157,8 +159,8 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
                 JourneyState::Dropped => "dropping signals",
                 JourneyState::Held | JourneyState::Active => "on hold",
             };
-            // Always restore a stopped journey as paused. Any other mode would refuse resent entries from before it was
-            // deactivated.
+            // Always restore a stopped journey as paused. Any other mode would refuse resent
+            // entries from before it was deactivated.
             (journey.state, journey.entries_wait) = (v1::JourneyState::Held as u32, true);
             carried.push(format!(
                 "journey {} in workspace {} was {what}, so its signals and entries wait",
@@ -180,7 +182,8 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
     }
 }
 
-/// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and pauses it otherwise.
+/// Updates or adds the record of a broadcast. The restore then closes it if it has ended, and
+/// pauses it otherwise.
 fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> Option<String> {
     let known = all.iter().position(|b| b.workspace == later.workspace && b.name == later.name);
     if known.is_some_and(|place| all[place].ended_at.is_some()) {
@@ -202,7 +205,8 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
         (None, 0) => return None,
     };
     let text = format!("broadcast {} in workspace {} {what}", later.name, later.workspace);
-    // Keep the backup's batch number and drop the later counts, because the restored shards know nothing of later progress.
+    // Keep the backup's batch number and drop the later counts, because the restored shards know
+    // nothing of later progress.
     let batch = known.map_or(0, |place| all.remove(place).batch);
     all.push(CatalogBroadcast {
         batch,

@@ -1,5 +1,6 @@
-//! Advances batches on the catalog's owner: asks each shard to list its matching executions, and ends a batch once all have
-//! finished. Every step starts from the catalog and is safe to repeat, so a new owner simply continues.
+//! Advances batches on the catalog's owner: asks each shard to list its matching executions, and
+//! ends a batch once all have finished. Every step starts from the catalog and is safe to repeat,
+//! so a new owner simply continues.
 
 use super::recipients::Recipients;
 use crate::bugs::{self, Bug};
@@ -22,7 +23,8 @@ const PAUSE_WITHIN: Duration = Duration::from_secs(2);
 /// The maximum number of address assignments in one request.
 const CHOICES_PAGE: usize = 16_384;
 
-/// Computes a batch's updated record from the committed catalog, or returns `None` to leave it unchanged.
+/// Computes a batch's updated record from the committed catalog, or returns `None` to leave it
+/// unchanged.
 pub type Update<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync);
 
 /// The cluster, as the coordinator sees it.
@@ -37,7 +39,8 @@ pub trait Cluster: Sync {
         request: BatchRequest,
         within: Duration,
     ) -> BoxFuture<'_, Result<BatchAnswer, String>>;
-    /// Each shard's [address assignments](super::once::choose), if the batch's broadcast goes to each address once.
+    /// Each shard's [address assignments](super::once::choose), if the batch's broadcast goes to
+    /// each address once.
     fn choices<'a>(
         &'a self,
         _batch: &'a CatalogBatch,
@@ -93,7 +96,8 @@ async fn change(
     cluster.update(&update).await
 }
 
-/// Makes one attempt to select the executions of each batch in the `Listing` state. Returns false if any attempt failed.
+/// Makes one attempt to select the executions of each batch in the `Listing` state. Returns false
+/// if any attempt failed.
 pub async fn make_lists(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let waiting: Vec<CatalogBatch> = batches.in_state(BatchState::Listing).cloned().collect();
@@ -105,8 +109,9 @@ pub async fn make_lists(cluster: &dyn Cluster) -> bool {
     succeeded
 }
 
-/// Makes one attempt to select a batch's executions on all shards, and returns false if it failed. Concurrent attempts must
-/// share the lock `turns`, because they pause the same merges and count against the same size limit on each shard.
+/// Makes one attempt to select a batch's executions on all shards, and returns false if it failed.
+/// Concurrent attempts must share the lock `turns`, because they pause the same merges and count
+/// against the same size limit on each shard.
 pub async fn make_list(cluster: &dyn Cluster, mut batch: CatalogBatch, turns: &Mutex<()>) -> bool {
     let Err(why) = attempt(cluster, &mut batch, turns).await else {
         return true;
@@ -116,8 +121,9 @@ pub async fn make_list(cluster: &dyn Cluster, mut batch: CatalogBatch, turns: &M
     false
 }
 
-/// Asks every shard to list the batch's executions, then starts the batch. Merges move executions between shards, so they are
-/// paused meanwhile, and the attempt fails if one advances anyway. No execution is therefore missed or listed twice.
+/// Asks every shard to list the batch's executions, then starts the batch. Merges move executions
+/// between shards, so they are paused meanwhile, and the attempt fails if one advances anyway. No
+/// execution is therefore missed or listed twice.
 async fn attempt(
     cluster: &dyn Cluster,
     batch: &mut CatalogBatch,
@@ -166,7 +172,8 @@ async fn attempt(
         let text = "a shard's lists would have too many executions; let other batches finish, cancel them or select fewer, then try again";
         is_full.then(|| text.to_owned())
     };
-    // Release the lock before deduplicating addresses, which can take minutes, so that other batches can be listed meanwhile.
+    // Release the lock before deduplicating addresses, which can take minutes, so that other
+    // batches can be listed meanwhile.
     drop(turn);
     if failure.is_none() && enrolment_failure(batch, &cluster.catalog(), total).is_none() {
         for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
@@ -192,8 +199,8 @@ async fn attempt(
             end(batch, BatchState::Failed, now);
             batch.note = why;
         }
-        // Identity linking was turned on during this attempt, which did not pause merges. Leave the batch in `Listing`, so that
-        // it is listed again.
+        // Identity linking was turned on during this attempt, which did not pause merges. Leave the
+        // batch in `Listing`, so that it is listed again.
         None if may_merge(state) && !paused => {}
         None => {
             batch.set_state(BatchState::Running);
@@ -217,8 +224,8 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     excess(&recipients.name(), total, enrol.at_most, state.cluster.level)
 }
 
-/// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies until the cluster's upgrade is
-/// finished.
+/// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies
+/// until the cluster's upgrade is finished.
 pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
     let why = match limits::BATCH_EXECUTIONS {
         most if members > most && !Feature::CompactBroadcasts.is_available_at(level) => {
@@ -230,8 +237,8 @@ pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<Stri
     Some(format!("{list} has {members} members, {why}"))
 }
 
-/// Ends each batch that has a result for every listed execution on every shard. Returns whether any batch was running or being
-/// cancelled.
+/// Ends each batch that has a result for every listed execution on every shard. Returns whether any
+/// batch was running or being cancelled.
 pub async fn finish(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let running = batches.in_state(BatchState::Running);

@@ -8,13 +8,15 @@ use sojourn_proto::v1::{BatchOutcome, BatchReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The number of entries in each page except the last. This is part of the storage format, so it must not change.
+/// The number of entries in each page except the last. This is part of the storage format, so it
+/// must not change.
 pub(super) const PAGE_ENTRIES: usize = 4_096;
 const ENTRY_BYTES: usize = 28;
-/// The size of an entry in a compact list, which enrolments use. Such an entry is only the hash of the customer's record.
+/// The size of an entry in a compact list, which enrolments use. Such an entry is only the hash of
+/// the customer's record.
 const COMPACT_BYTES: usize = 8;
-/// The most distinct reasons in one list, because each result is stored as a one-byte index into them. Results with further
-/// reasons keep only their outcome.
+/// The most distinct reasons in one list, because each result is stored as a one-byte index into
+/// them. Results with further reasons keep only their outcome.
 const REASONS: usize = 240;
 
 /// A listed execution. It is stored as four big-endian numbers.
@@ -26,8 +28,8 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// The entry for an audience member who is to be enrolled. They have no execution yet, so the execution ID is a placeholder
-    /// that identifies their record.
+    /// The entry for an audience member who is to be enrolled. They have no execution yet, so the
+    /// execution ID is a placeholder that identifies their record.
     pub fn member(record: u64) -> Entry {
         let execution = ExecutionId { customer: record, slot: 0, run: 1 };
         Entry { record, execution }
@@ -72,7 +74,8 @@ fn decode(mut bytes: &[u8]) -> Entry {
     }
 }
 
-/// The executions that one batch has selected on this shard, and their results so far. Cloning does not copy the entries.
+/// The executions that one batch has selected on this shard, and their results so far. Cloning does
+/// not copy the entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct List {
     /// The attempt and scan that produced the list, and its total length.
@@ -80,7 +83,8 @@ pub struct List {
     pages: Vec<Bytes>,
     results: Bytes,
     reasons: Vec<BatchReason>,
-    /// For a broadcast that goes to each address once, which records were chosen to receive it; see [`super::once::choose`].
+    /// For a broadcast that goes to each address once, which records were chosen to receive it; see
+    /// [`super::once::choose`].
     pub choices: Arc<BTreeSet<u64>>,
 }
 
@@ -126,8 +130,8 @@ impl List {
         }
     }
 
-    /// The index of the first entry whose record hash is at least `record`. The scan produces entries in hash order, so this is
-    /// a binary search.
+    /// The index of the first entry whose record hash is at least `record`. The scan produces
+    /// entries in hash order, so this is a binary search.
     fn seek(&self, record: u64) -> usize {
         let is_before = |bytes: &[u8]| decode(bytes).record < record;
         let page = self.pages.partition_point(|page| {
@@ -188,7 +192,8 @@ impl List {
         self.results = results.into();
     }
 
-    /// Adds `count` results to the total for a verdict, and returns the verdict's index in `reasons`.
+    /// Adds `count` results to the total for a verdict, and returns the verdict's index in
+    /// `reasons`.
     fn count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
         let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
             reasons.iter().position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)

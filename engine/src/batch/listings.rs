@@ -1,5 +1,5 @@
-//! Saves the progress of scans for audience members. A scan can outlast the coordinator's request, so the next request
-//! continues it.
+//! Saves the progress of scans for audience members. A scan can outlast the coordinator's request,
+//! so the next request continues it.
 //!
 //! Progress is kept only in the owner's memory, so a new owner starts from the beginning.
 
@@ -30,9 +30,9 @@ struct Listing {
 }
 
 impl Listings {
-    /// Continues a batch's scan, and returns the members' record hashes once it is complete. `scan` appends the members from a
-    /// given hash onwards, and returns the hash at which to continue. A complete scan is kept, because the coordinator asks
-    /// again if another shard has not finished.
+    /// Continues a batch's scan, and returns the members' record hashes once it is complete. `scan`
+    /// appends the members from a given hash onwards, and returns the hash at which to continue. A
+    /// complete scan is kept, because the coordinator asks again if another shard has not finished.
     pub(super) fn advance(
         &self,
         batch: u64,

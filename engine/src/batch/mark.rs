@@ -1,8 +1,9 @@
-//! Marks record in a customer's record that a batch has processed them, so that it never does so twice. Unlike receipts, they
-//! follow the executions through a merge and do not expire with the deduplication window.
+//! Marks record in a customer's record that a batch has processed them, so that it never does so
+//! twice. Unlike receipts, they follow the executions through a merge and do not expire with the
+//! deduplication window.
 //!
-//! A mark has the batch's number in its high 28 bits, so that the oldest sort first. A hash of its subject and the outcome
-//! follow. Marks are stored, so this layout must not change.
+//! A mark has the batch's number in its high 28 bits, so that the oldest sort first. A hash of its
+//! subject and the outcome follow. Marks are stored, so this layout must not change.
 
 use super::list::Entry;
 use crate::shard::context::ShardContext;
@@ -40,8 +41,8 @@ impl Subject {
         self.0 | index.map_or(OUTCOME_MASK, |index| index as u64)
     }
 
-    /// The mark for an execution that the batch affected indirectly, for example through a signal sent for another of the
-    /// customer's executions.
+    /// The mark for an execution that the batch affected indirectly, for example through a signal
+    /// sent for another of the customer's executions.
     pub fn reached(self) -> u64 {
         self.0 | OUTCOME_MASK
     }
@@ -54,7 +55,8 @@ impl Subject {
     }
 }
 
-/// Copies batch marks from the execution `from` to `to`, which has taken over its hold, so that filters by batch select both.
+/// Copies batch marks from the execution `from` to `to`, which has taken over its hold, so that
+/// filters by batch select both.
 pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionId) {
     let marks = customer.activity.batches.iter().filter_map(|&mark| {
         let [old, new] = [from, to].map(|id| Subject::execution(mark >> MARK_SHIFT, id));
@@ -64,10 +66,12 @@ pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionI
     customer.activity.merge(&passed);
 }
 
-/// Whether one of these batches changed an execution. `record` is the hash of the customer's record on this shard.
+/// Whether one of these batches changed an execution. `record` is the hash of the customer's record
+/// on this shard.
 ///
-/// Marks follow an execution through merges, but a record keeps only the latest, and they leave ended executions behind. The
-/// shard's lists cover both cases for as long as a batch's results are kept.
+/// Marks follow an execution through merges, but a record keeps only the latest, and they leave
+/// ended executions behind. The shard's lists cover both cases for as long as a batch's results are
+/// kept.
 pub fn was_changed_by(
     batches: &[u64],
     context: &ShardContext,

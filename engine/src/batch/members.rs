@@ -1,7 +1,8 @@
 //! Finds the members of an audience on one shard, for the batches that enrol them.
 //!
-//! The scan is not a snapshot, and merges continue during it. Someone who is listed under two records still enters once,
-//! because a merge also combines the records' notes of which batches have processed them ([`super::mark`]).
+//! The scan is not a snapshot, and merges continue during it. Someone who is listed under two
+//! records still enters once, because a merge also combines the records' notes of which batches
+//! have processed them ([`super::mark`]).
 
 use super::list::Entry;
 use super::recipients::{Choice, Recipients};
@@ -30,7 +31,8 @@ pub fn count(context: &ShardContext, workspace: &str, name: &str, revision: u64)
     (summary.computed >= revision).then(|| members.unwrap_or(0))
 }
 
-/// The highest revision among the audiences that `recipients` includes or excludes; 0 if no such audience exists.
+/// The highest revision among the audiences that `recipients` includes or excludes; 0 if no such
+/// audience exists.
 ///
 /// # Errors
 /// The shard is still computing the members of one of these audiences.
@@ -52,8 +54,9 @@ pub(crate) fn ready_revision(
     Ok(newest)
 }
 
-/// Visits the customers, evicted ones too, with the hashes of their records. It starts at the hash `from`, and reads at least
-/// one page. If it has not finished by `until`, it returns the hash at which to continue. This blocks.
+/// Visits the customers, evicted ones too, with the hashes of their records. It starts at the hash
+/// `from`, and reads at least one page. If it has not finished by `until`, it returns the hash at
+/// which to continue. This blocks.
 ///
 /// # Errors
 /// A record cannot be read.
@@ -105,8 +108,8 @@ pub(super) fn list(
     Ok(records.into_iter().map(Entry::member).collect())
 }
 
-/// The signal that starts a member's execution. Their other executions don't receive it. `due` is the time of a broadcast's
-/// email.
+/// The signal that starts a member's execution. Their other executions don't receive it. `due` is
+/// the time of a broadcast's email.
 pub fn entry_signal(batch: u64, audience: &str, key: &Identifier, due: Option<Time>) -> v1::Signal {
     let mut data = serde_json::json!({ "audience": audience });
     if let Some(due) = due {

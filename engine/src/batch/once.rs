@@ -1,5 +1,6 @@
-//! Sends a broadcast once per address. Each address is assigned to one listed record, and a record enters only with the
-//! address that it was assigned. Its email then goes only to an assigned address, so no merge or address change can add a copy.
+//! Sends a broadcast once per address. Each address is assigned to one listed record, and a record
+//! enters only with the address that it was assigned. Its email then goes only to an assigned
+//! address, so no merge or address change can add a copy.
 
 use super::mark::Subject;
 use crate::actions::gate::email_address;
@@ -26,14 +27,14 @@ pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
     content.is_some_and(|content| content.once_per_address)
 }
 
-/// The hash of a customer's email address, if it is valid. The two lowest bits are left free for flags: a broadcast's
-/// review sets the lowest for members who would get no email.
+/// The hash of a customer's email address, if it is valid. The two lowest bits are left free for
+/// flags: a broadcast's review sets the lowest for members who would get no email.
 pub fn address_hash(customer: &Customer) -> Option<u64> {
     email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 2)
 }
 
-/// The [`Subject`] of the batch mark for a customer's current address, if the broadcast goes to each address once. The
-/// member who gets the email has it marked as done.
+/// The [`Subject`] of the batch mark for a customer's current address, if the broadcast goes to
+/// each address once. The member who gets the email has it marked as done.
 pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<Subject> {
     let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
     Some(Subject::hashed(broadcast.batch, address))
@@ -41,7 +42,8 @@ pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Opti
 
 /// Whether a recipient now has an address that none of their records was assigned.
 ///
-/// The execution knows its own address. Marks add those of merged members, so losing a mark can never cause a second copy.
+/// The execution knows its own address. Marks add those of merged members, so losing a mark can
+/// never cause a second copy.
 pub(crate) fn has_moved(
     broadcast: &CatalogBroadcast,
     customer: &Customer,
@@ -61,8 +63,9 @@ pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> 
         || customer.archived(broadcast.batch, &journey).is_some()
 }
 
-/// Whether an audience selects people who missed or ignored an earlier email, and this customer fails that condition or entered
-/// the broadcast that it names. Other customers with the same address would otherwise seem to have missed the email.
+/// Whether an audience selects people who missed or ignored an earlier email, and this customer
+/// fails that condition or entered the broadcast that it names. Other customers with the same
+/// address would otherwise seem to have missed the email.
 pub(super) fn follows_up(
     space: &WorkspaceView,
     audience: &str,
@@ -83,14 +86,14 @@ pub(super) fn follows_up(
     })
 }
 
-/// Encodes the assignment of an address to a record. The result never equals the record's hash, and keeps only 31 bits of
-/// the address's hash.
+/// Encodes the assignment of an address to a record. The result never equals the record's hash, and
+/// keeps only 31 bits of the address's hash.
 fn claim(record: u64, address: u64) -> u64 {
     record ^ ((address >> 32) | 1)
 }
 
-/// Assigns each address to one member, preferring a member who may get the email. For each shard, returns the `claim` of
-/// every chosen member and the plain record hash of every other member.
+/// Assigns each address to one member, preferring a member who may get the email. For each shard,
+/// returns the `claim` of every chosen member and the plain record hash of every other member.
 pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     let mut choices = vec![Vec::new(); reviews.len()];
     let mut members: Vec<(u64, u64, usize)> = Vec::new();
@@ -119,7 +122,8 @@ pub fn surplus(mut addresses: Vec<u64>) -> usize {
     addresses.chunk_by(|a, b| a >> 2 == b >> 2).map(of_address).sum()
 }
 
-/// Why a record must not enter the broadcast: another record was chosen for its address, or its address has changed since.
+/// Why a record must not enter the broadcast: another record was chosen for its address, or its
+/// address has changed since.
 pub(crate) fn exclusion(
     choices: &BTreeSet<u64>,
     record: u64,

@@ -1,4 +1,5 @@
-//! Answers requests about batches on a shard's owner: makes its list, and reads progress and results.
+//! Answers requests about batches on a shard's owner: makes its list, and reads progress and
+//! results.
 
 use super::list::{self, Entry, PAGE_ENTRIES};
 use super::recipients::Recipients;
@@ -22,8 +23,8 @@ use std::collections::HashMap;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-/// Answers a request. The caller has just confirmed that this node owns the shard. `scans` limits the node's concurrent
-/// scans.
+/// Answers a request. The caller has just confirmed that this node owns the shard. `scans` limits
+/// the node's concurrent scans.
 ///
 /// # Errors
 /// The request could not be completed by `until`, and may be repeated.
@@ -86,7 +87,8 @@ async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> R
 fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadError> {
     let due: Vec<_> = {
         let state = context.state.lock();
-        // A record that is frozen for a merge is always due immediately. Filter by due time first, which needs no decoding.
+        // A record that is frozen for a merge is always due immediately. Filter by due time first,
+        // which needs no decoding.
         state
             .buckets
             .iter()
@@ -107,8 +109,8 @@ fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadEr
     Ok(moving)
 }
 
-/// The size of a list in bytes, including the address assignments that are added later if its broadcast goes to each address
-/// once.
+/// The size of a list in bytes, including the address assignments that are added later if its
+/// broadcast goes to each address once.
 fn full_size(view: &View, batch: u64, head: &stored::BatchListHead) -> usize {
     let is_once = view.batches.get(batch).and_then(|batch| {
         let space = view.workspace(&batch.workspace)?;
@@ -169,8 +171,8 @@ async fn make_list(
         };
         commit(shard, batch, batch_step::Step::Page(page)).await?;
     }
-    // Answer from the committed list rather than from this scan. If the request was repeated, only the first scan's pages were
-    // applied.
+    // Answer from the committed list rather than from this scan. If the request was repeated, only
+    // the first scan's pages were applied.
     match context.state.lock().batches.get(batch) {
         Some(list) if list.head.attempt == wanted.attempt && list.is_complete() => {
             Ok(BatchAnswer {
@@ -193,14 +195,14 @@ async fn select(
     let context = shard.context.clone();
     let selection =
         context.view().selections.get(&batch).cloned().ok_or("its owner cannot read the batch")?;
-    // During a merge, several records can hold the same execution. Every shard builds this map from the same input, so the
-    // execution is listed under only one of them.
+    // During a merge, several records can hold the same execution. Every shard builds this map from
+    // the same input, so the execution is listed under only one of them.
     let holders: HashMap<ExecutionId, u64> =
         moving.iter().filter_map(|one| Some((one.execution.parse().ok()?, one.record))).collect();
     let scan = move || {
         if let Operation::Enrol(enrol) = &selection.operation {
-            // Stop before the deadline, so that the coordinator gets "still being listed" for the batch's status rather than a
-            // timeout.
+            // Stop before the deadline, so that the coordinator gets "still being listed" for the
+            // batch's status rather than a timeout.
             let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
             let view = context.view();
             let space = selection.workspace.as_str();
@@ -224,7 +226,8 @@ async fn select(
     shard.context.env.executor.blocking(scan).await?
 }
 
-/// Reads a page of results. Lists hold no identifiers, so each customer's key comes from their record. This blocks.
+/// Reads a page of results. Lists hold no identifiers, so each customer's key comes from their
+/// record. This blocks.
 fn results(
     context: &ShardContext,
     number: u64,
@@ -248,8 +251,8 @@ fn results(
         }
         let (bucket, _) = read::bucket(context, entry.record).map_err(|e| e.to_string())?;
         let record = bucket.iter().find(|c| c.workspace == batch.workspace);
-        // If the customer was erased after the batch was created and has since returned, don't reveal that this result was
-        // theirs.
+        // If the customer was erased after the batch was created and has since returned, don't
+        // reveal that this result was theirs.
         let record = record.filter(|c| c.erased_at.is_none_or(|at| at.0 < batch.created_at));
         answer.results.push(v1::BatchResult {
             execution: match enrolment(batch) {

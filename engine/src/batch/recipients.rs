@@ -1,5 +1,5 @@
-//! Decides who receives an enrolment or a broadcast. The review, the batch's scan, the entry into the journey and the check
-//! before sending all use these rules.
+//! Decides who receives an enrolment or a broadcast. The review, the batch's scan, the entry into
+//! the journey and the check before sending all use these rules.
 
 use super::once;
 use crate::catalog::WorkspaceView;
@@ -32,7 +32,8 @@ pub struct Recipients<'a> {
 pub struct Choice {
     /// Whether the customer belongs on the list.
     pub is_listed: bool,
-    /// Whether a once-per-address broadcast must avoid the customer's address, because they are excluded or need no follow-up.
+    /// Whether a once-per-address broadcast must avoid the customer's address, because they are
+    /// excluded or need no follow-up.
     pub bars_address: bool,
 }
 
@@ -84,13 +85,15 @@ impl<'a> Recipients<'a> {
 
     pub(crate) fn is_member(self, customer: &Customer, now: Time) -> bool {
         match self.everyone {
-            // "Everyone" requires an email address, because anonymous visitors can far outnumber reachable customers.
+            // "Everyone" requires an email address, because anonymous visitors can far outnumber
+            // reachable customers.
             true => customer.address(EMAIL).is_some(),
             false => customer.audiences.is_member(Key::of(self.audience), now),
         }
     }
 
-    /// Whether a customer is in an excluded audience. They are listed anyway, so that the results say why they got nothing.
+    /// Whether a customer is in an excluded audience. They are listed anyway, so that the results
+    /// say why they got nothing.
     pub fn excludes(self, customer: &Customer, now: Time) -> bool {
         self.exclude.iter().any(|name| customer.audiences.is_member(Key::of(name), now))
     }
@@ -112,7 +115,8 @@ impl<'a> Recipients<'a> {
             Choice { is_listed: self.is_member(&record.customer, now), bars_address: false };
         let view = shard.view();
         let space = view.workspace_or_empty(&record.workspace);
-        // A customer who opened the original blocks a resend to their address, even after leaving the audience.
+        // A customer who opened the original blocks a resend to their address, even after leaving
+        // the audience.
         let original = space.broadcasts.get(self.resend_of);
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
         if self.is_resend() && (choice.is_listed || has_entered) {
@@ -140,8 +144,8 @@ impl<'a> Recipients<'a> {
         Ok(self.by_messages(shard.view().workspace_or_empty(workspace), events).is_listed)
     }
 
-    /// Decides from a customer's message events whether they get a resend. They do if the original was delivered, and they have
-    /// reacted neither to it nor to any resend of the same email.
+    /// Decides from a customer's message events whether they get a resend. They do if the original
+    /// was delivered, and they have reacted neither to it nor to any resend of the same email.
     fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
         let messages = fold(events);
         let original = journey_name(self.resend_of);
@@ -164,8 +168,8 @@ impl<'a> Recipients<'a> {
     }
 }
 
-/// A blocking version of [`all_events`]. For a customer with only one record, it reads history directly instead of starting
-/// their actor.
+/// A blocking version of [`all_events`]. For a customer with only one record, it reads history
+/// directly instead of starting their actor.
 fn stored_events(
     shard: &ShardContext,
     hash: u64,
@@ -185,7 +189,8 @@ fn stored_events(
     Ok(events)
 }
 
-/// The broadcast at the start of a chain of resends. A resend names an older broadcast, so the chain ends.
+/// The broadcast at the start of a chain of resends. A resend names an older broadcast, so the
+/// chain ends.
 fn first_send<'a>(space: &'a WorkspaceView, mut name: &'a str) -> &'a str {
     while let Some(broadcast) = space.broadcasts.get(name) {
         match Recipients::of(broadcast).resend_of {

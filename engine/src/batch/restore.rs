@@ -1,5 +1,5 @@
-//! Pauses the batches of a restored cluster. Its shards and its catalog are from different moments, so a batch's record
-//! is first brought in line with the lists that the shards have.
+//! Pauses the batches of a restored cluster. Its shards and its catalog are from different moments,
+//! so a batch's record is first brought in line with the lists that the shards have.
 
 use super::list::Lists;
 use crate::catalog::batches::has_ended;
@@ -11,8 +11,8 @@ const NOTE: &str = "the batch was paused because the cluster was restored";
 /// Returns the batches of the restored catalog, given the lists of all restored shards.
 pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<CatalogBatches> {
     let mut stored = stored.unwrap_or_default();
-    // A shard may know a batch that the restored catalog lacks. Never reuse its number, or the customers that it processed
-    // would look as if the new batch had processed them too.
+    // A shard may know a batch that the restored catalog lacks. Never reuse its number, or the
+    // customers that it processed would look as if the new batch had processed them too.
     let listed = shards.iter().flat_map(Lists::iter);
     stored.last = listed.map(|(batch, _)| batch).fold(stored.last, u64::max);
     for batch in stored.batches.iter_mut().filter(|b| !b.results_dropped) {

@@ -1,5 +1,5 @@
-//! Works through a shard's lists on its owner: sends a page of commands at the batch's rate, then commits their results.
-//! After a crash, the next owner sends the same page again.
+//! Works through a shard's lists on its owner: sends a page of commands at the batch's rate, then
+//! commits their results. After a crash, the next owner sends the same page again.
 
 use super::commit;
 use super::list::{Entry, List};
@@ -25,8 +25,8 @@ const PAGE: usize = 256;
 const IN_FLIGHT: usize = 32;
 /// Results are committed about this often, so that progress is visible even at low rates.
 const PAGE_TIME: Duration = Duration::from_secs(1);
-/// Commands that are due within this time are sent together. They then share a log entry, which costs a cluster several
-/// times as much as a command does.
+/// Commands that are due within this time are sent together. They then share a log entry, which
+/// costs a cluster several times as much as a command does.
 const TICK: Duration = Duration::from_millis(250);
 /// The most commands that are sent together, because a signal for the same shard waits behind them.
 const GROUP: u32 = 16;
@@ -84,8 +84,8 @@ pub(crate) async fn run(shard: &Shard) {
 
 /// Processes one batch's list until it is finished, paused or deleted.
 async fn work(shard: &Shard, number: u64) {
-    // Commit an empty entry as a barrier. Results from this node's earlier leadership are applied before it, so their
-    // commands are not sent again.
+    // Commit an empty entry as a barrier. Results from this node's earlier leadership are applied
+    // before it, so their commands are not sent again.
     let barrier = batch_step::Step::Results(stored::BatchResults::default());
     insist(shard, number, barrier).await;
     let mut schedule: Option<Schedule> = None;
@@ -108,8 +108,8 @@ async fn work(shard: &Shard, number: u64) {
     }
 }
 
-/// Retries a step until it is committed. A proposal that timed out may still be applied, so moving on to a different step would
-/// be unsafe.
+/// Retries a step until it is committed. A proposal that timed out may still be applied, so moving
+/// on to a different step would be unsafe.
 async fn insist(shard: &Shard, number: u64, step: batch_step::Step) {
     let mut pauses = Pauses::up_to(LONGEST_PAUSE);
     while commit(shard, number, step.clone()).await.is_err() {
@@ -117,8 +117,8 @@ async fn insist(shard: &Shard, number: u64, step: batch_step::Step) {
     }
 }
 
-/// When a list's commands are due. Each shard's share of the rate is its share of the executions, so that all finish
-/// together.
+/// When a list's commands are due. Each shard's share of the rate is its share of the executions,
+/// so that all finish together.
 struct Schedule {
     rate: u32,
     interval: Duration,
@@ -131,7 +131,8 @@ impl Schedule {
         let seconds = batch.total() as f64 / f64::from(batch.rate.max(1));
         let interval = Duration::from_secs_f64(seconds / list.total().max(1) as f64);
         let mut schedule = Schedule { rate: batch.rate, interval, next: Instant::now() };
-        // Multiples of the golden ratio spread any number of shards evenly, so that they do not all send at once.
+        // Multiples of the golden ratio spread any number of shards evenly, so that they do not all
+        // send at once.
         let phase = (f64::from(shard) * 0.618_034).fract();
         schedule.next += (interval * schedule.group()).mul_f64(phase);
         schedule
@@ -157,16 +158,17 @@ impl Schedule {
     }
 }
 
-/// Sends the next page of commands, and returns their results in order. If the batch's state or rate changes meanwhile, the
-/// results end before the first interrupted command.
+/// Sends the next page of commands, and returns their results in order. If the batch's state or
+/// rate changes meanwhile, the results end before the first interrupted command.
 async fn send_page(
     shard: &Shard,
     batch: &CatalogBatch,
     list: &List,
     schedule: &mut Schedule,
 ) -> stored::BatchResults {
-    // A cancelled batch still sends one full page, because an earlier owner may have sent it without committing the results.
-    // Customers no longer apply the command, and only report whether they already have.
+    // A cancelled batch still sends one full page, because an earlier owner may have sent it
+    // without committing the results. Customers no longer apply the command, and only report
+    // whether they already have.
     let is_cancelled = batch.state() == BatchState::Cancelling;
     let times = if is_cancelled { vec![Instant::now(); PAGE] } else { schedule.next_page() };
     let page: Vec<(Entry, Instant)> = list.entries(list.position()).zip(times).collect();
@@ -186,7 +188,8 @@ async fn send_page(
     }
 }
 
-/// Waits until `until` and returns true, or returns false as soon as the batch's state or rate changes.
+/// Waits until `until` and returns true, or returns false as soon as the batch's state or rate
+/// changes.
 async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant) -> bool {
     let mut views = shard.context.decides_with();
     loop {
@@ -210,7 +213,8 @@ fn verdict(outcome: BatchOutcome, mut reason: String) -> Option<BatchVerdict> {
     Some(BatchVerdict { outcome, reason })
 }
 
-/// Sends one command until it has a result, following its execution through merges. `None` if the batch changes first.
+/// Sends one command until it has a result, following its execution through merges. `None` if the
+/// batch changes first.
 async fn send(
     shard: &Shard,
     batch: &CatalogBatch,
@@ -249,8 +253,8 @@ async fn send(
     None
 }
 
-/// Sends a command to the record that had the execution when it was listed. There is no timeout, because a request that timed
-/// out could still be queued, and would race with its own retry.
+/// Sends a command to the record that had the execution when it was listed. There is no timeout,
+/// because a request that timed out could still be queued, and would race with its own retry.
 async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc<Input>) -> Reply {
     if shard.history_full() {
         return Reply::Link(Answer::Busy);

@@ -31,7 +31,8 @@ pub enum Operation {
     Command(CommandKind),
     /// A signal to the execution's customer.
     Signal(batch_operation::Signal),
-    /// An entry into a journey. The batch lists an audience's [`super::members`] instead of executions.
+    /// An entry into a journey. The batch lists an audience's [`super::members`] instead of
+    /// executions.
     Enrol(batch_operation::Enrol),
 }
 
@@ -66,11 +67,13 @@ pub fn signal(batch: u64, signal: &batch_operation::Signal, to: v1::Identifier) 
     }
 }
 
-/// The customers that a shard has in memory at one position. Evicted customers have no execution that a batch could change.
+/// The customers that a shard has in memory at one position. Evicted customers have no execution
+/// that a batch could change.
 pub struct Snapshot(Vec<(u64, Slot)>);
 
 impl Snapshot {
-    /// Takes a snapshot. This copies only pointers, so it is quick enough to run under the shard's lock.
+    /// Takes a snapshot. This copies only pointers, so it is quick enough to run under the shard's
+    /// lock.
     pub fn of(state: &ShardState) -> Snapshot {
         let present = state.buckets.iter().filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
         Snapshot(present.map(|(hash, slot)| (*hash, slot.clone())).collect())
@@ -118,8 +121,9 @@ impl Selection {
         })
     }
 
-    /// Explains why the batch does not apply to an execution; `None` if it does. The filters `visited`, `moved` and `batches`
-    /// are not tested, because an execution that has matched them always will.
+    /// Explains why the batch does not apply to an execution; `None` if it does. The filters
+    /// `visited`, `moved` and `batches` are not tested, because an execution that has matched them
+    /// always will.
     pub fn excludes(
         &self,
         view: &View,
@@ -151,7 +155,8 @@ impl Selection {
         (!matches).then_some("it no longer matches the filter")
     }
 
-    /// Visits the selected executions of a snapshot, and returns whether it reached the end before `is_late`. This blocks.
+    /// Visits the selected executions of a snapshot, and returns whether it reached the end before
+    /// `is_late`. This blocks.
     ///
     /// # Errors
     /// A customer or their history cannot be read.
@@ -188,8 +193,8 @@ impl Selection {
         self.criteria.needs_stages() || !self.criteria.wire.batches.is_empty()
     }
 
-    /// Whether an execution matches the filters `visited`, `moved` and `batches`. `record` is the hash of the customer's
-    /// record. This blocks.
+    /// Whether an execution matches the filters `visited`, `moved` and `batches`. `record` is the
+    /// hash of the customer's record. This blocks.
     ///
     /// # Errors
     /// The execution's history cannot be read.

@@ -9,7 +9,8 @@ use sojourn_journey::data::signal::Identifier;
 /// The domains of WhatsApp's IDs, which are phone numbers written like email addresses.
 const WHATSAPP_DOMAINS: [&str; 2] = ["@c.us", "@s.whatsapp.net"];
 
-/// The normal form of an address. A phone number keeps its `+` if it has one, and is otherwise only digits.
+/// The normal form of an address. A phone number keeps its `+` if it has one, and is otherwise only
+/// digits.
 ///
 /// # Errors
 /// The text is not exactly one email address or phone number.
@@ -26,8 +27,8 @@ pub fn normalize(text: &str) -> Result<String, String> {
     })
 }
 
-/// The email addresses and phone numbers found in a recipient field, which may hold a list or a display name. A push token or
-/// user ID yields none.
+/// The email addresses and phone numbers found in a recipient field, which may hold a list or a
+/// display name. A push token or user ID yields none.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Recipients {
     /// The normal form of each address.
@@ -42,8 +43,8 @@ impl Recipients {
         let mut found = Recipients::default();
         let whole = normalize(text).ok();
         let is_one = whole.is_some() && text.matches('@').count() < 2;
-        // Imported numbers often end in white space, which appears as an escape sequence in JSON. Turn it back into white
-        // space.
+        // Imported numbers often end in white space, which appears as an escape sequence in JSON.
+        // Turn it back into white space.
         let text = text.replace("\\n", "\n").replace("\\r", " ").replace("\\t", " ");
         let parts = text.split(|c| !is_one && ",;|\"[]{}<>\n".contains(c));
         for part in parts.map(str::trim) {

@@ -1,5 +1,5 @@
-//! Each workspace's alerts and alert settings. The catalog's owner proposes every change. Processing signals does not depend on
-//! them.
+//! Each workspace's alerts and alert settings. The catalog's owner proposes every change.
+//! Processing signals does not depend on them.
 
 use sojourn_proto::stored::{AlertsChange, WorkspaceAlerts};
 use std::collections::BTreeMap;

@@ -1,7 +1,8 @@
 //! A bounded queue whose requests are served in batches, one batch at a time.
 //!
-//! The first request starts a task that serves the queue until it is empty. A lone request is therefore not delayed, and
-//! batches grow with the time that the previous one took. Requests whose callers have given up are never served.
+//! The first request starts a task that serves the queue until it is empty. A lone request is
+//! therefore not delayed, and batches grow with the time that the previous one took. Requests whose
+//! callers have given up are never served.
 
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -52,7 +53,8 @@ impl<T, R> Default for Batcher<T, R> {
 }
 
 impl<T, R> Batcher<T, R> {
-    /// Queues a request and waits for its response. Spawns `serve` unless the queue is already being served.
+    /// Queues a request and waits for its response. Spawns `serve` unless the queue is already
+    /// being served.
     ///
     /// # Errors
     /// The queue is full, or no response arrived by `until`.
@@ -96,7 +98,8 @@ impl<T, R> Waiter<T, R> {
 }
 
 impl<T, R> Backlog<T, R> {
-    /// Whether any request is waiting. Once this returns false, the task must end, and the next request starts another.
+    /// Whether any request is waiting. Once this returns false, the task must end, and the next
+    /// request starts another.
     pub fn has_more(&mut self) -> bool {
         let mut queue = self.queue.lock();
         self.is_finished = queue.waiting.is_empty();
@@ -104,8 +107,8 @@ impl<T, R> Backlog<T, R> {
         queue.is_served
     }
 
-    /// Takes the oldest requests until their weight reaches `limit`. Requests for which `weigh` returns `None` stay in the
-    /// queue.
+    /// Takes the oldest requests until their weight reaches `limit`. Requests for which `weigh`
+    /// returns `None` stay in the queue.
     pub fn take(
         &self,
         limit: usize,

@@ -1,4 +1,5 @@
-//! The records of batches, and the changes that users make to them. [`crate::batch`] carries them out.
+//! The records of batches, and the changes that users make to them. [`crate::batch`] carries them
+//! out.
 
 use crate::limits;
 use sojourn_journey::data::time::Time;
@@ -32,7 +33,8 @@ pub fn enrolment(batch: &CatalogBatch) -> Option<&Enrol> {
     }
 }
 
-/// The initial record of a batch that enrols an audience. Its filter serves only to prevent the journey from being deleted.
+/// The initial record of a batch that enrols an audience. Its filter serves only to prevent the
+/// journey from being deleted.
 pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
     let filter =
         ExecutionFilter { journeys: vec![enrol.journey.clone()], ..ExecutionFilter::default() };
@@ -157,7 +159,8 @@ impl Batches {
         }
     }
 
-    /// Adds or replaces a batch, and drops the oldest finished batches and results beyond their limits.
+    /// Adds or replaces a batch, and drops the oldest finished batches and results beyond their
+    /// limits.
     pub fn put(&mut self, batch: CatalogBatch) {
         self.last = self.last.max(batch.number);
         let all = Arc::make_mut(&mut self.all);
@@ -176,8 +179,8 @@ impl Batches {
             *in_workspace += 1;
             kept += 1;
             if !batch.results_dropped {
-                // A batch that exceeds the limit by itself loses its results anyway, so don't let it evict older batches'
-                // results.
+                // A batch that exceeds the limit by itself loses its results anyway, so don't let
+                // it evict older batches' results.
                 let is_too_large = batch.total() > limits::BATCH_EXECUTIONS;
                 results += if is_too_large { 0 } else { batch.total() };
                 if is_too_large || results > limits::BATCH_EXECUTIONS {

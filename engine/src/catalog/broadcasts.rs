@@ -1,9 +1,11 @@
 //! The records of broadcasts, and every change of their state.
 //!
-//! A broadcast is a batch that enrols an audience in a generated journey. The journey is not stored with the others: each
-//! view derives it, and its state, from the record. One catalog change therefore pauses both the batch and the emails.
+//! A broadcast is a batch that enrols an audience in a generated journey. The journey is not stored
+//! with the others: each view derives it, and its state, from the record. One catalog change
+//! therefore pauses both the batch and the emails.
 //!
-//! `node/journeys/src/broadcasts` starts and ends broadcasts, and [`sojourn_journey::customers::broadcast`] has their rules.
+//! `node/journeys/src/broadcasts` starts and ends broadcasts, and
+//! [`sojourn_journey::customers::broadcast`] has their rules.
 
 use super::CatalogState;
 use super::batches::{self, Batches, Control};
@@ -19,8 +21,8 @@ use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Every broadcast by workspace and name. A record is kept forever, so that a broadcast with the same name is never sent
-/// twice. Cloning is cheap.
+/// Every broadcast by workspace and name. A record is kept forever, so that a broadcast with the
+/// same name is never sent twice. Cloning is cheap.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Broadcasts(Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>);
 
@@ -128,7 +130,8 @@ impl CatalogState {
 
 fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
     if batch.state() == BatchState::Failed {
-        // A batch can fail only before it enrols anyone, so forget it. Resuming the broadcast starts a new batch.
+        // A batch can fail only before it enrols anyone, so forget it. Resuming the broadcast
+        // starts a new batch.
         broadcast.set_state(BroadcastState::Paused);
         broadcast.note.clone_from(&batch.note);
         (broadcast.needs_attention, broadcast.batch) = (true, 0);
@@ -145,7 +148,8 @@ pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     Schedule::stored(at, is_local, &broadcast.time_zone, Time(broadcast.starts_at))
 }
 
-/// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts the allowed delay.
+/// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts
+/// the allowed delay.
 pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
     now > deadline(broadcast, due)
 }
@@ -305,8 +309,9 @@ fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
 
 /// Pauses the unfinished broadcasts of a restored catalog, whose batches have just been paused.
 ///
-/// A backup's shards are older than its catalog, so they may still have members or emails of a broadcast that has ended. The
-/// original cluster has already handled those, so such a broadcast is closed and its batch is cancelled.
+/// A backup's shards are older than its catalog, so they may still have members or emails of a
+/// broadcast that has ended. The original cluster has already handled those, so such a broadcast is
+/// closed and its batch is cancelled.
 pub fn restore(
     broadcasts: &mut [CatalogBroadcast],
     batches: &mut Option<CatalogBatches>,

@@ -1,6 +1,8 @@
-//! Changes the catalog, one change at a time. Each is validated against the applied state, proposed and awaited.
+//! Changes the catalog, one change at a time. Each is validated against the applied state, proposed
+//! and awaited.
 //!
-//! Changes whose number grows with traffic, such as reservations, audit rows and suppressions, go through a `Batcher`.
+//! Changes whose number grows with traffic, such as reservations, audit rows and suppressions, go
+//! through a `Batcher`.
 
 mod bulk;
 mod hook_data;
@@ -44,8 +46,8 @@ pub struct Catalog {
     hook_data: hook_data::Queue,
     newest: watch::Sender<Arc<View>>,
     level: ClusterLevel,
-    /// Whether the cluster has confirmed this node's clock. This is unset, and changes don't wait, while a new cluster writes
-    /// its first entries.
+    /// Whether the cluster has confirmed this node's clock. This is unset, and changes don't wait,
+    /// while a new cluster writes its first entries.
     time_confirmed: std::sync::OnceLock<watch::Receiver<bool>>,
     secret_keys: std::sync::OnceLock<KeySource>,
 }
@@ -130,7 +132,8 @@ impl Catalog {
         proposed.map(|_| ()).map_err(not_owner)
     }
 
-    /// Makes later changes wait until the cluster has confirmed this node's clock, because they are timestamped with it.
+    /// Makes later changes wait until the cluster has confirmed this node's clock, because they are
+    /// timestamped with it.
     pub fn require_confirmed_time(&self, confirmed: watch::Receiver<bool>) {
         self.time_confirmed.get_or_init(|| confirmed);
     }
@@ -181,7 +184,8 @@ impl Catalog {
         Rehearsal::run(self.state(), view, future).await
     }
 
-    /// This replica's latest changes to the suppression list. Holding the guard blocks the replica from applying log entries.
+    /// This replica's latest changes to the suppression list. Holding the guard blocks the replica
+    /// from applying log entries.
     pub fn list_journal(&self) -> parking_lot::MutexGuard<'_, ListJournal> {
         self.machine.list_journal.lock()
     }
@@ -215,8 +219,9 @@ impl Catalog {
         self.machine.state().bootstrap.clone()
     }
 
-    /// Prepares a change to definitions from the applied state, proposes it, and waits until it is applied and its view is
-    /// built. `prepare` returns `None` if there is nothing to change. Returns the position at which the change takes effect.
+    /// Prepares a change to definitions from the applied state, proposes it, and waits until it is
+    /// applied and its view is built. `prepare` returns `None` if there is nothing to change.
+    /// Returns the position at which the change takes effect.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -242,7 +247,8 @@ impl Catalog {
         }
     }
 
-    /// Like [`Catalog::change_unviewed`], for the nodes, layout or change in progress. Returns their state afterwards.
+    /// Like [`Catalog::change_unviewed`], for the nodes, layout or change in progress. Returns
+    /// their state afterwards.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -257,7 +263,8 @@ impl Catalog {
         Ok(self.machine.cluster.borrow().clone())
     }
 
-    /// Like [`Catalog::change_unviewed`], for the texts of one kind. Returns them as they are afterwards.
+    /// Like [`Catalog::change_unviewed`], for the texts of one kind. Returns them as they are
+    /// afterwards.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -281,8 +288,9 @@ impl Catalog {
         self.state().texts(kind).clone()
     }
 
-    /// Like [`Catalog::change`], but returns once the change is applied on this node, without waiting for a new [`View`]. Use
-    /// it for data that views don't contain. `prepare` returns `None` if there is nothing to change.
+    /// Like [`Catalog::change`], but returns once the change is applied on this node, without
+    /// waiting for a new [`View`]. Use it for data that views don't contain. `prepare` returns
+    /// `None` if there is nothing to change.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -331,7 +339,8 @@ impl Catalog {
         self.secret_keys.get().unwrap_or(&NONE)
     }
 
-    /// A reader for a workspace's secrets. Pass `*` for cluster-wide secrets, such as those of login providers.
+    /// A reader for a workspace's secrets. Pass `*` for cluster-wide secrets, such as those of
+    /// login providers.
     pub fn secrets(&self, workspace: &str) -> SecretReader {
         let stored = self.state().secrets.clone();
         SecretReader::new(workspace, stored, self.secret_keys().clone())
@@ -357,8 +366,8 @@ impl Catalog {
         self.state().paths.clone()
     }
 
-    /// Prepares a change from the committed state, proposes it and waits until it is applied. Returns its log index, or `None`
-    /// if there was nothing to change.
+    /// Prepares a change from the committed state, proposes it and waits until it is applied.
+    /// Returns its log index, or `None` if there was nothing to change.
     async fn agree(
         &self,
         actor: &str,
@@ -372,8 +381,9 @@ impl Catalog {
             };
             return Box::pin(rehearsal.apply(change, actor)).await.map(Some);
         }
-        // Each kind of operation waits in its own queue, so that a flood of one kind cannot starve the others. The closure's
-        // type name identifies the kind, because it includes the function that defines it.
+        // Each kind of operation waits in its own queue, so that a flood of one kind cannot starve
+        // the others. The closure's type name identifies the kind, because it includes the function
+        // that defines it.
         let lane = std::any::type_name_of_val(&prepare);
         let turn = tokio::time::timeout_at(until, self.turns.take(lane))
             .await
@@ -387,7 +397,8 @@ impl Catalog {
         self.propose(change, actor, until, turn).await.map(Some)
     }
 
-    /// Proposes a prepared change and waits for it. This is not generic, so that its task is compiled only once.
+    /// Proposes a prepared change and waits for it. This is not generic, so that its task is
+    /// compiled only once.
     async fn propose(
         &self,
         change: stored::catalog_change::Change,
@@ -396,8 +407,8 @@ impl Catalog {
         turn: Turn,
     ) -> Result<u64, ChangeError> {
         let rows = self.audit_rows(&self.state(), &change);
-        // Commit in a separate task, so that `turn` is held even if the caller gives up. The next change must not be prepared
-        // until this one's outcome is known.
+        // Commit in a separate task, so that `turn` is held even if the caller gives up. The next
+        // change must not be prepared until this one's outcome is known.
         let committing = tokio::spawn(self.commit(change, actor, rows, turn));
         match tokio::time::timeout_at(until, committing).await {
             Ok(Ok(committed)) => committed,
@@ -420,9 +431,9 @@ impl Catalog {
         }
     }
 
-    /// Proposes an entry, and returns its index once it is applied. `turn`, the exclusive right to propose, is released then,
-    /// or when this node loses leadership. The latter is safe because the next owner's barrier ensures that this entry is
-    /// applied or lost before any later change.
+    /// Proposes an entry, and returns its index once it is applied. `turn`, the exclusive right to
+    /// propose, is released then, or when this node loses leadership. The latter is safe because
+    /// the next owner's barrier ensures that this entry is applied or lost before any later change.
     fn commit(
         &self,
         change: stored::catalog_change::Change,

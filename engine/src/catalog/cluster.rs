@@ -1,7 +1,7 @@
 //! The catalog's record of nodes, the layout and the change in progress.
 //!
-//! Every replica applies these entries. An entry that conflicts with the applied state is rejected without effect.
-//! Reachability and actual group membership are tracked elsewhere.
+//! Every replica applies these entries. An entry that conflicts with the applied state is rejected
+//! without effect. Reachability and actual group membership are tracked elsewhere.
 
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::{NodeId, ShardId};
@@ -65,7 +65,8 @@ impl ClusterState {
         self.change.as_ref().filter(open)
     }
 
-    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
+    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is
+    /// sent.
     pub fn is_suspended(&self) -> bool {
         self.restored.as_ref().is_some_and(|restored| restored.suspended)
     }
@@ -82,8 +83,8 @@ impl ClusterState {
     }
 
     pub(super) fn bootstrap(&mut self, index: u64, facts: &stored::Bootstrap) {
-        // Clusters from before multi-node support have no node in their bootstrap entry. Their only node registers its
-        // address when it starts.
+        // Clusters from before multi-node support have no node in their bootstrap entry. Their only
+        // node registers its address when it starts.
         if let Some(node) = facts.node.clone() {
             self.first(index, node, facts.shards);
         }
@@ -112,7 +113,8 @@ impl ClusterState {
                 node.id, self.last_node
             ));
         }
-        // A node that is still joining from the same address is left over from a failed join, so remove it.
+        // A node that is still joining from the same address is left over from a failed join, so
+        // remove it.
         let gone: Vec<NodeId> = self
             .nodes
             .values()

@@ -22,15 +22,16 @@ use std::collections::BTreeSet;
 /// The name under which a workspace's contact policy is stored.
 pub const POLICY: &str = "contact";
 
-/// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed form. Explicit consent
-/// overrides an older opt-out of the address that it was given for, but never a bounce, complaint or manual entry.
+/// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed
+/// form. Explicit consent overrides an older opt-out of the address that it was given for, but
+/// never a bounce, complaint or manual entry.
 pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
     entry.reason() != SuppressionReason::Unsubscribed
         || !(consent_after(customer, entry.at) && consent_covers(customer, &entry.address))
 }
 
-/// When the customer gave explicit consent; `None` if they have opted out since, or if a later merge leaves it unclear who gave
-/// it.
+/// When the customer gave explicit consent; `None` if they have opted out since, or if a later
+/// merge leaves it unclear who gave it.
 pub fn consented_at(customer: &Customer) -> Option<i64> {
     let at = consent::resubscribed_at(customer)?;
     let stands = consent::unsubscribed_at(customer).is_none()
@@ -38,14 +39,15 @@ pub fn consented_at(customer: &Customer) -> Option<i64> {
     stands.then_some(at.0)
 }
 
-/// Whether the customer has given explicit consent since a time. Consent that is dated in the future does not count.
+/// Whether the customer has given explicit consent since a time. Consent that is dated in the
+/// future does not count.
 fn consent_after(customer: &Customer, time: i64) -> bool {
     let is_later = |at: &Time| at.0 > time && !clock::is_future(at.0);
     let Some(at) = consent::resubscribed_at(customer).filter(is_later) else {
         return false;
     };
-    // Ignore the consent if two identified customers were merged after it was given, because it may have come from either of
-    // them.
+    // Ignore the consent if two identified customers were merged after it was given, because it may
+    // have come from either of them.
     let is_repeated = |name: &str| customer.owned().filter(|i| i.name == name).count() > 1;
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
     !later.any(|link| {
@@ -54,8 +56,8 @@ fn consent_after(customer: &Customer, time: i64) -> bool {
     })
 }
 
-/// Whether the customer's consent applies to an address. Consent to email overrides neither a STOP reply by text message nor
-/// the opt-out of another person's address.
+/// Whether the customer's consent applies to an address. Consent to email overrides neither a STOP
+/// reply by text message nor the opt-out of another person's address.
 fn consent_covers(customer: &Customer, address: &str) -> bool {
     let own = addresses_of(customer, EMAIL);
     let is_own =
@@ -79,8 +81,8 @@ pub fn addresses_of(customer: &Customer, name: &str) -> BTreeSet<String> {
 }
 
 impl CatalogState {
-    /// Normalises an address for the suppression list. A national phone number gets the workspace's calling code if that is
-    /// unambiguous.
+    /// Normalises an address for the suppression list. A national phone number gets the workspace's
+    /// calling code if that is unambiguous.
     ///
     /// # Errors
     /// The text is not exactly one email address or phone number.
@@ -105,8 +107,8 @@ impl CatalogState {
             return false;
         }
         let mut forms = BTreeSet::from([listed.to_owned()]);
-        // Assume that a number without a `+` already includes its calling code, because trying every calling code would stall
-        // the catalog during an import.
+        // Assume that a number without a `+` already includes its calling code, because trying
+        // every calling code would stall the catalog during an import.
         if let Some(Phone::International(digits) | Phone::Bare(digits)) = Phone::read(listed) {
             forms.extend(dialling::forms(&Phone::International(digits), None));
         }
@@ -116,7 +118,8 @@ impl CatalogState {
             .any(|hashed| self.erasures.of_address(&hashed).next().is_some())
     }
 
-    /// The entries for any spelling of an address as they are stored, including those that an erasure has hashed.
+    /// The entries for any spelling of an address as they are stored, including those that an
+    /// erasure has hashed.
     pub fn suppressions_of(&self, workspace: &str, text: &str) -> Vec<Suppression> {
         let mut entries = Vec::new();
         if self.suppressions.count(workspace) > 0 {

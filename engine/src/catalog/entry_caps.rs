@@ -1,8 +1,9 @@
 //! The places taken under entry rules with `at_most` or `per_day`.
 //!
-//! Shards cannot count entries together, so a shard reserves a place here before it starts an execution. A place belongs to
-//! a ticket, which identifies that execution: repeating a reservation takes no second place. Places are never given back.
-//! `per_day` has a counter for each day, which is forgotten once that day is well past.
+//! Shards cannot count entries together, so a shard reserves a place here before it starts an
+//! execution. A place belongs to a ticket, which identifies that execution: repeating a reservation
+//! takes no second place. Places are never given back. `per_day` has a counter for each day, which
+//! is forgotten once that day is well past.
 
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::compiled::Compiled;
@@ -36,8 +37,8 @@ pub struct DailyEntries {
     pub per_day: u32,
     /// The places taken today, in all versions. The rule is full if this has reached `per_day`.
     pub taken: usize,
-    /// Whether the rule has refused a customer today. Raising `per_day` does not clear this, because refused entries are not
-    /// retried.
+    /// Whether the rule has refused a customer today. Raising `per_day` does not clear this,
+    /// because refused entries are not retried.
     pub has_refused: bool,
 }
 
@@ -52,8 +53,9 @@ impl EntryCaps {
         self.counter(workspace, journey, counter).map_or(0, |counter| counter.tickets.len())
     }
 
-    /// Today's entries through each of a version's rules with `per_day`. Pass a version from the catalog's view, which knows
-    /// the workspace's time zone. Alerts should report the rules with [`DailyEntries::has_refused`].
+    /// Today's entries through each of a version's rules with `per_day`. Pass a version from the
+    /// catalog's view, which knows the workspace's time zone. Alerts should report the rules with
+    /// [`DailyEntries::has_refused`].
     pub fn today(&self, workspace: &str, journey: &Compiled, now: Time) -> Vec<DailyEntries> {
         let daily = journey.entry.iter().enumerate().filter_map(|(number, rule)| {
             let cap = journey.daily_cap(rule, now)?;
@@ -68,13 +70,15 @@ impl EntryCaps {
         daily.collect()
     }
 
-    /// Whether a reservation is granted, if the current state already determines that; `None` if it must go through the log.
-    /// Places are never released, so even a stale replica answers correctly.
+    /// Whether a reservation is granted, if the current state already determines that; `None` if it
+    /// must go through the log. Places are never released, so even a stale replica answers
+    /// correctly.
     pub fn known_result(&self, wanted: &EntryReservation) -> Option<bool> {
         let workspace = &wanted.workspace;
         let journey = &wanted.journey;
-        // If the rule's total cap (`at_most`) is full, leave the decision to that cap's reservation, which comes next. The
-        // entry then neither takes a daily place nor counts as a daily refusal.
+        // If the rule's total cap (`at_most`) is full, leave the decision to that cap's
+        // reservation, which comes next. The entry then neither takes a daily place nor counts as a
+        // daily refusal.
         if let Some(daily) = wanted.daily.as_ref().filter(|daily| daily.total > 0)
             && self.taken(workspace, journey, &daily.total_counter) >= daily.total as usize
         {
@@ -84,7 +88,8 @@ impl EntryCaps {
         if counter.tickets.contains(&wanted.ticket) {
             return Some(true);
         }
-        // Return `None` for a day's first refusal, so that it goes through the log and sets `has_refused`.
+        // Return `None` for a day's first refusal, so that it goes through the log and sets
+        // `has_refused`.
         let is_recorded = wanted.daily.is_none() || counter.has_refused;
         (counter.tickets.len() >= wanted.at_most as usize && is_recorded).then_some(false)
     }

@@ -1,4 +1,5 @@
-//! The receipts of erasures, and the backup locations where each must be recorded so that a restore repeats it.
+//! The receipts of erasures, and the backup locations where each must be recorded so that a restore
+//! repeats it.
 
 mod index;
 mod open;
@@ -29,7 +30,8 @@ pub struct Erasures {
     erased_until: Arc<BTreeMap<String, i64>>,
     /// Where backups were stored, oldest first.
     pub locations: Vec<String>,
-    /// The original cluster from which this one descends through restores; empty if this cluster is the original.
+    /// The original cluster from which this one descends through restores; empty if this cluster is
+    /// the original.
     pub origin: String,
 }
 
@@ -38,8 +40,8 @@ pub fn is_recorded(erasure: &Erasure) -> bool {
     erasure.confirmed_at > 0 || erasure.locations.iter().all(|l| l.recorded_at > 0)
 }
 
-/// Narrows a batch erasure of inactive customers to the one customer who owns `records[place]`. Other erasures are returned
-/// unchanged.
+/// Narrows a batch erasure of inactive customers to the one customer who owns `records[place]`.
+/// Other erasures are returned unchanged.
 fn narrow(mut erasure: Erasure, place: usize) -> Erasure {
     let mut records = 0..0;
     let mut addresses = 0..0;
@@ -72,7 +74,8 @@ impl Erasures {
         self.all.len()
     }
 
-    /// Decodes all erasures, oldest first. There may be millions, so requests use the lookups below instead.
+    /// Decodes all erasures, oldest first. There may be millions, so requests use the lookups below
+    /// instead.
     pub fn all(&self) -> impl Iterator<Item = Erasure> + use<> {
         self.all.snapshot(|(_, erasure)| unpack(erasure))
     }
@@ -105,8 +108,8 @@ impl Erasures {
             .find(|erasure| erasure.workspace == workspace && erasure.request_id == request_id)
     }
 
-    /// The erasures of a record, newest first. A batch erasure is narrowed to the records and addresses of that record's
-    /// customer.
+    /// The erasures of a record, newest first. A batch erasure is narrowed to the records and
+    /// addresses of that record's customer.
     pub fn of_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
         self.find(Term::Record(id), AFTER_ALL_IDS).filter_map(move |erasure| {
             let place = erasure.records.iter().position(|record| record == id)?;
@@ -119,8 +122,8 @@ impl Erasures {
         self.concerning(id).flat_map(|erasure| erasure.addresses).collect()
     }
 
-    /// The hashes of an erased customer's own email addresses. Receipts from before feature level 10 don't distinguish
-    /// these, so all of their addresses are returned.
+    /// The hashes of an erased customer's own email addresses. Receipts from before feature level
+    /// 10 don't distinguish these, so all of their addresses are returned.
     pub fn emails_of(&self, id: &str) -> Vec<String> {
         let each = self.concerning(id).flat_map(|erasure| {
             let own = erasure.emails.into_iter().find(|emails| emails.record == id);
@@ -186,8 +189,8 @@ impl Erasures {
         }
     }
 
-    /// Remembers a backup's location. Erasures that finished before the backup count as recorded there, and later erasures are
-    /// marked as still to be recorded there.
+    /// Remembers a backup's location. Erasures that finished before the backup count as recorded
+    /// there, and later erasures are marked as still to be recorded there.
     pub(super) fn backed_up(&mut self, backup: &BackupInfo) {
         self.locations.retain(|place| *place != backup.place);
         self.locations.push(backup.place.clone());
@@ -242,8 +245,8 @@ impl Erasures {
     }
 }
 
-/// Finds the unhashed suppressions whose address hashes to one of `addresses`. Each is paired with the anonymised entry that
-/// should replace it.
+/// Finds the unhashed suppressions whose address hashes to one of `addresses`. Each is paired with
+/// the anonymised entry that should replace it.
 pub fn readable_entries(
     workspace: &str,
     list: &Suppressions,

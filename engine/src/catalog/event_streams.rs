@@ -1,4 +1,5 @@
-//! Event streams and their cursors. Advancing a cursor does not affect decisions, so it does not rebuild the catalog's view.
+//! Event streams and their cursors. Advancing a cursor does not affect decisions, so it does not
+//! rebuild the catalog's view.
 
 use super::revised::{Revised, Save, Stored};
 use sojourn_proto::stored::{CatalogEventStream, EventStreamAdvance, EventStreamChange};
@@ -48,8 +49,8 @@ impl EventStreams {
     }
 }
 
-/// Moves cursors back to the last log index of each restored shard. The catalog may have been backed up later than a shard,
-/// and new decisions reuse the indexes in between.
+/// Moves cursors back to the last log index of each restored shard. The catalog may have been
+/// backed up later than a shard, and new decisions reuse the indexes in between.
 pub fn restore(streams: &mut [CatalogEventStream], ends: &[u64]) {
     for stream in streams {
         let cursor = stream.progress.as_mut().map(|progress| &mut progress.cursor);

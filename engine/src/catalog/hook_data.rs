@@ -1,8 +1,8 @@
-//! The state that hooks keep between requests: which customer each of the sender's `records` (such as an order) belongs to,
-//! and the `events` that could not be delivered.
+//! The state that hooks keep between requests: which customer each of the sender's `records` (such
+//! as an order) belongs to, and the `events` that could not be delivered.
 //!
-//! The state machine limits this data by number, size and age. `docs/decisions/0026-hook-records.md` explains why it is in the
-//! catalog.
+//! The state machine limits this data by number, size and age.
+//! `docs/decisions/0026-hook-records.md` explains why it is in the catalog.
 
 mod erase;
 mod events;
@@ -27,8 +27,8 @@ pub const RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
 const RECORD_AGE: i64 = 400 * DAY;
 /// How long an event waits for the hook to learn which customer its external record belongs to.
 const WAITING_AGE: i64 = 3 * DAY;
-/// How long events about a record with several customers wait after its latest link, in case more links follow. In
-/// microseconds.
+/// How long events about a record with several customers wait after its latest link, in case more
+/// links follow. In microseconds.
 const SETTLING: i64 = 2_000_000;
 /// How long a dropped event is kept.
 const DROPPED_AGE: i64 = 30 * DAY;
@@ -36,9 +36,11 @@ const DROPPED_AGE: i64 = 30 * DAY;
 const LIST_ENTRIES: usize = if cfg!(test) { 4 } else { 10_000 };
 /// The maximum size of a hook's waiting list, and of its dropped list.
 const LIST_BYTES: usize = 16 << 20;
-/// The maximum size of all hooks' waiting events together. The same limit applies to their dropped events.
+/// The maximum size of all hooks' waiting events together. The same limit applies to their dropped
+/// events.
 const ALL_LIST_BYTES: usize = 64 << 20;
-/// The most records and events that applying one log entry expires for each hook, which keeps the state machine responsive.
+/// The most records and events that applying one log entry expires for each hook, which keeps the
+/// state machine responsive.
 const EXPIRED_AT_ONCE: usize = 2_000;
 
 /// The data of all hooks, by workspace and name. Cloning is cheap.
@@ -49,7 +51,8 @@ pub struct HookData(BTreeMap<(String, String), OfHook>);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OfHook {
     records: Records,
-    /// Events about an external record, such as an order, that are waiting until its customer is known.
+    /// Events about an external record, such as an order, that are waiting until its customer is
+    /// known.
     pub waiting: EventList,
     /// Events that could not be delivered, which a user can replay.
     pub dropped: EventList,
@@ -61,7 +64,8 @@ impl OfHook {
         self.records.len()
     }
 
-    /// The links to the customers who should receive an event's signal; empty while the event must wait.
+    /// The links to the customers who should receive an event's signal; empty while the event must
+    /// wait.
     pub fn route(&self, event: &KeptEvent) -> Vec<RecordLink> {
         let time =
             event.signal.as_ref().and_then(|signal| signal.time).unwrap_or(event.at).min(event.at);
@@ -73,8 +77,8 @@ impl OfHook {
             .unwrap_or_default()
     }
 
-    /// Whether one of an event's records is shared and has just been linked. Senders report each of a record's customers in
-    /// a separate request, so more may be on their way.
+    /// Whether one of an event's records is shared and has just been linked. Senders report each of
+    /// a record's customers in a separate request, so more may be on their way.
     pub fn is_settling(&self, event: &KeptEvent, now: i64) -> bool {
         event
             .records
@@ -86,7 +90,8 @@ impl OfHook {
     fn change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
         for mut record in change.links {
             for link in &mut record.links {
-                // Don't store the customer's key if they were erased after the signal that reported this link.
+                // Don't store the customer's key if they were erased after the signal that reported
+                // this link.
                 let id = RecordId::of_stored(&change.workspace, link.customer.as_ref()).to_string();
                 if erasures.of_record(&id).any(|erasure| erasure.at >= link.time) {
                     link.customer = None;
@@ -250,7 +255,8 @@ impl HookData {
         });
     }
 
-    /// Evicts from the largest hook until the total is within `limit`, so that a busy hook cannot displace a quiet hook's data.
+    /// Evicts from the largest hook until the total is within `limit`, so that a busy hook cannot
+    /// displace a quiet hook's data.
     fn shrink(
         &mut self,
         limit: usize,
@@ -281,7 +287,8 @@ impl HookData {
         each.collect()
     }
 
-    /// Reads the stored form. Checkpoints and backups have checksums, so every entry can be decoded.
+    /// Reads the stored form. Checkpoints and backups have checksums, so every entry can be
+    /// decoded.
     pub fn from_stored(all: Vec<stored::CatalogHookData>) -> HookData {
         let each = all.into_iter().map(|stored| {
             let mut data = OfHook { last_number: stored.last_number, ..OfHook::default() };

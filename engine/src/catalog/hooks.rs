@@ -1,5 +1,5 @@
-//! Hooks in the catalog. A hook's URL secret is not stored. It is derived from the cluster's key, the hook's name and
-//! its renewal count, so anyone who can read the hook can retrieve its URL.
+//! Hooks in the catalog. A hook's URL secret is not stored. It is derived from the cluster's key,
+//! the hook's name and its renewal count, so anyone who can read the hook can retrieve its URL.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sojourn_proto::stored::{CatalogHook, HookChange};
@@ -45,7 +45,8 @@ impl Hooks {
         self.hooks.keys().map(|key| key.0.as_str())
     }
 
-    /// The key from which hook secrets and email links are derived; `None` until it has been generated.
+    /// The key from which hook secrets and email links are derived; `None` until it has been
+    /// generated.
     pub fn key(&self) -> Option<&[u8]> {
         Some(self.key.as_slice()).filter(|key| !key.is_empty())
     }

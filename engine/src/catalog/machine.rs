@@ -39,8 +39,8 @@ use tokio::sync::watch;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CatalogState {
-    /// The log index of the last change that affects how shards decide on signals and timers. Views are rebuilt only when this
-    /// advances.
+    /// The log index of the last change that affects how shards decide on signals and timers. Views
+    /// are rebuilt only when this advances.
     pub position: u64,
     /// The cluster's ID, shard count and format; `None` until this node has applied them.
     pub bootstrap: Option<stored::Bootstrap>,
@@ -52,7 +52,8 @@ pub struct CatalogState {
     pub cluster: ClusterState,
     /// Drafts of journeys, which do not affect decisions.
     pub drafts: Texts,
-    /// The hash and number of the catalog's latest audit row, if it has one. The rows themselves are in the history store.
+    /// The hash and number of the catalog's latest audit row, if it has one. The rows themselves
+    /// are in the history store.
     pub audit: Option<stored::AuditChain>,
     /// The console's saved views, which do not affect decisions.
     pub views: Views,
@@ -77,7 +78,8 @@ pub struct CatalogState {
     pub audiences: Texts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
-    /// When an upgrade switched the cluster from `Rules::Earlier` to `Rules::Current` for interpreting values in expressions.
+    /// When an upgrade switched the cluster from `Rules::Earlier` to `Rules::Current` for
+    /// interpreting values in expressions.
     pub corrected: Option<stored::Resumed>,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
@@ -110,7 +112,8 @@ pub struct CatalogState {
     pub entry_caps: EntryCaps,
     /// The signals to resend when a restored cluster resumes.
     pub repeats: Vec<stored::RepeatedSignal>,
-    /// The time and log positions of the last restore, and the original times of consent signals that may be resent.
+    /// The time and log positions of the last restore, and the original times of consent signals
+    /// that may be resent.
     pub restored_consent: Option<Arc<stored::RestoredConsent>>,
 }
 
@@ -139,9 +142,11 @@ pub struct CatalogMachine {
     restoring: Mutex<CheckpointReader>,
     /// Counts the chunks read from checkpoints, which shows whether loading is making progress.
     pub loaded_chunks: AtomicU64,
-    /// The node's history store, which holds the audit rows and a second copy of the catalog in case the checkpoints are lost.
+    /// The node's history store, which holds the audit rows and a second copy of the catalog in
+    /// case the checkpoints are lost.
     pub(super) history: Arc<Store>,
-    /// The latest changes to the suppression list, for the consent log that is stored with the backups.
+    /// The latest changes to the suppression list, for the consent log that is stored with the
+    /// backups.
     pub(super) list_journal: Mutex<ListJournal>,
     /// Publishes [`CatalogState::position`].
     pub position: watch::Sender<u64>,

@@ -1,7 +1,8 @@
 //! An ordered map of byte strings, for the catalog's large collections.
 //!
-//! The catalog is cloned whenever it changes while someone is reading it. Clones of this map share their memory, and a
-//! change copies only the root, one branch and one leaf. Each leaf packs its entries into one buffer.
+//! The catalog is cloned whenever it changes while someone is reading it. Clones of this map share
+//! their memory, and a change copies only the root, one branch and one leaf. Each leaf packs its
+//! entries into one buffer.
 
 use prost::Message;
 use std::fmt;

@@ -1,5 +1,6 @@
-//! Encodes and decodes the catalog as a stream. The bytes are those of one `stored::Catalog`, but that message is never
-//! built in full: with millions of suppressions and erasures, it would take several times the catalog's own memory.
+//! Encodes and decodes the catalog as a stream. The bytes are those of one `stored::Catalog`, but
+//! that message is never built in full: with millions of suppressions and erasures, it would take
+//! several times the catalog's own memory.
 
 use super::erasures::Erasures;
 use super::suppressions::Suppressions;
@@ -12,7 +13,8 @@ use xxhash_rust::xxh3::Xxh3;
 /// How many bytes are hashed at a time.
 const HASH_BYTES: usize = 64 << 10;
 
-/// The stored form of the catalog. Suppressions and erasures can number millions, so they stay in their compact in-memory form.
+/// The stored form of the catalog. Suppressions and erasures can number millions, so they stay in
+/// their compact in-memory form.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CatalogParts {
     /// The catalog without its suppressions and erasures.
@@ -95,7 +97,8 @@ impl CatalogDecoder {
         Ok(())
     }
 
-    /// Reads one field or enters a collection, and returns how many bytes that used. Returns `None` if it needs more.
+    /// Reads one field or enters a collection, and returns how many bytes that used. Returns `None`
+    /// if it needs more.
     fn step(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
         let Some(field) = Field::read(bytes)? else {
             return Ok(None);

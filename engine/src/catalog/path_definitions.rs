@@ -1,5 +1,5 @@
-//! Path definitions in the catalog. They affect decisions, because an active definition causes its signal types to be
-//! recorded for customers who are in no journey.
+//! Path definitions in the catalog. They affect decisions, because an active definition causes its
+//! signal types to be recorded for customers who are in no journey.
 
 use sojourn_proto::stored::paths_change::Change;
 use sojourn_proto::stored::{CatalogPaths, CatalogPathsVersion, PathsChange};

@@ -19,8 +19,9 @@ pub struct Period {
 }
 
 impl Period {
-    /// The retention period in force. After a restore there is none until the setting is saved again, because the backup may
-    /// hold a period that was later corrected, and lacks recent activity that would keep customers from being erased.
+    /// The retention period in force. After a restore there is none until the setting is saved
+    /// again, because the backup may hold a period that was later corrected, and lacks recent
+    /// activity that would keep customers from being erased.
     pub fn of(state: &CatalogState, workspace: &str, setting: &str) -> Option<Period> {
         let resumed = state.resumed.map_or(0, |resumed| resumed.position);
         let is_suspended = state.cluster.restored.as_ref().is_some_and(|r| r.suspended);

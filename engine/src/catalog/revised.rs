@@ -1,5 +1,5 @@
-//! Catalog items with revisions, such as drafts, templates, audiences and saved views. Each save names the revision that it was
-//! based on, which prevents lost updates.
+//! Catalog items with revisions, such as drafts, templates, audiences and saved views. Each save
+//! names the revision that it was based on, which prevents lost updates.
 
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, CatalogView, DraftChange};
@@ -115,7 +115,8 @@ impl<T> Default for Revised<T> {
     }
 }
 
-/// A save or deletion that requires the expected revision. Revision 0 means that the item must not exist.
+/// A save or deletion that requires the expected revision. Revision 0 means that the item must not
+/// exist.
 pub(super) struct Save<T> {
     pub key: Key,
     pub expected: u64,
@@ -147,7 +148,8 @@ impl<T: Stored> Revised<T> {
         self.0.keys().map(|key| key.0.as_str())
     }
 
-    /// Saves or deletes an item. Fails without changing anything if its revision is not the expected one.
+    /// Saves or deletes an item. Fails without changing anything if its revision is not the
+    /// expected one.
     pub(super) fn change(
         &mut self,
         index: u64,
@@ -173,8 +175,8 @@ impl<T: Stored> Revised<T> {
         Ok(())
     }
 
-    /// Adds or replaces an item without checking or changing its revision. This is public for simulations, whose catalog has no
-    /// log.
+    /// Adds or replaces an item without checking or changing its revision. This is public for
+    /// simulations, whose catalog has no log.
     pub fn put(&mut self, item: T) {
         Arc::make_mut(&mut self.0).insert(item.key(), Arc::new(item));
     }
@@ -199,8 +201,8 @@ impl<T: Stored> Revised<T> {
 }
 
 impl Texts {
-    /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken from the current state, so the
-    /// log entry need not contain them.
+    /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken
+    /// from the current state, so the log entry need not contain them.
     pub(super) fn with_history(&self, mut change: DraftChange) -> Save<CatalogDraft> {
         let replaced = self.get(&change.workspace, &change.journey);
         if let (Some(new), Some(replaced)) = (&mut change.save, replaced) {

@@ -1,7 +1,8 @@
 //! The pauses of outgoing messages. Each has a scope, which is a workspace or the whole cluster.
 //!
-//! Waiting messages can be discarded only during a pause, and the pause cannot end until the discard has finished. A concurrent
-//! resume therefore cannot send a message that is being discarded.
+//! Waiting messages can be discarded only during a pause, and the pause cannot end until the
+//! discard has finished. A concurrent resume therefore cannot send a message that is being
+//! discarded.
 
 use crate::access::EVERYWHERE;
 use sojourn_proto::stored::{SendingChange, sending_change::Step};

@@ -22,9 +22,9 @@ pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departur
         .collect()
 }
 
-/// Adds to `change` a record of each workspace that a person loses access to. Deleting someone who has logged in or was
-/// disabled counts as leaving every workspace. For someone who was only invited, the record names no workspace, so it blocks no
-/// messages by itself.
+/// Adds to `change` a record of each workspace that a person loses access to. Deleting someone who
+/// has logged in or was disabled counts as leaving every workspace. For someone who was only
+/// invited, the record names no workspace, so it blocks no messages by itself.
 pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
     let deleted = change.delete_principals.iter().map(|id| (*id, None));
     let changed = change.put_principals.iter().map(|one| (one.id, Some(one)));
@@ -48,7 +48,8 @@ pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
 }
 
 impl CatalogState {
-    /// Checks a staff recipient. Addresses that never had an account, such as a team's mailbox, always pass.
+    /// Checks a staff recipient. Addresses that never had an account, such as a team's mailbox,
+    /// always pass.
     ///
     /// # Errors
     /// The address belongs to a person who is disabled, or who has left the workspace.
@@ -76,8 +77,8 @@ impl CatalogState {
             }
             Some(person) if person.grants.iter().any(|grant| covers(&grant.workspace)) => false,
             Some(person) if person.grants.is_empty() => true,
-            // Deletions before feature level 10 recorded no departure, so fall back on the deleted names that are kept for the
-            // audit trail.
+            // Deletions before feature level 10 recorded no departure, so fall back on the deleted
+            // names that are kept for the audit trail.
             None if own_departures().next().is_none() => {
                 access.former().iter().any(|one| is_theirs(&one.name))
             }

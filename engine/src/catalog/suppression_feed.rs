@@ -1,5 +1,5 @@
-//! The latest changes to the suppression list, kept for each event stream that asks for them. An address need not belong to a
-//! customer, so no shard's history has these changes.
+//! The latest changes to the suppression list, kept for each event stream that asks for them. An
+//! address need not belong to a customer, so no shard's history has these changes.
 
 use super::event_streams::EventStreams;
 use super::hook_data::covered_until;
@@ -18,8 +18,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The most changes that are kept for one stream. Replicas must agree on this number.
 const KEPT_CHANGES: u64 = 100_000;
 
-/// The changes of all streams. A key has the workspace, stream and number, and ends with the fingerprint of the hashed
-/// address, so that an erasure need not decode the values.
+/// The changes of all streams. A key has the workspace, stream and number, and ends with the
+/// fingerprint of the hashed address, so that an erasure need not decode the values.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SuppressionFeed(PackedMap);
 
@@ -119,8 +119,8 @@ impl SuppressionFeed {
         key.starts_with(&prefix).then(|| unpack(value))
     }
 
-    /// Removes a stream's changes that are older than `STREAM_KEPT`. If that leaves none, the newest stays without its address,
-    /// so that sequence numbers don't restart.
+    /// Removes a stream's changes that are older than `STREAM_KEPT`. If that leaves none, the
+    /// newest stays without its address, so that sequence numbers don't restart.
     pub(super) fn expire(&mut self, workspace: &str, stream: &str, now: i64) {
         let last = self.last(workspace, stream);
         self.remove_while(workspace, stream, |old| old.at < now - STREAM_KEPT.0);
@@ -180,8 +180,8 @@ impl SuppressionFeed {
         }
     }
 
-    /// Up to `limit` of a stream's changes after a number. A range of changes that is no longer kept appears as two
-    /// placeholders marked as expired.
+    /// Up to `limit` of a stream's changes after a number. A range of changes that is no longer
+    /// kept appears as two placeholders marked as expired.
     pub fn page(&self, stream: &CatalogEventStream, after: u64, limit: usize) -> Vec<StreamChange> {
         let bare = |index, at| StreamChange {
             position: Some(StreamPosition { index, customer: 0 }),

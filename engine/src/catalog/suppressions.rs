@@ -22,8 +22,8 @@ pub fn entry_key(entry: &Suppression) -> EntryKey {
     (entry.address.clone(), entry.reason, entry.topic.clone())
 }
 
-/// The suppression lists of all workspaces. Cloning is cheap. Empty lists are removed, so that the state is the same after a
-/// round trip through a checkpoint.
+/// The suppression lists of all workspaces. Cloning is cheap. Empty lists are removed, so that the
+/// state is the same after a round trip through a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Suppressions(Arc<BTreeMap<String, List>>);
 
@@ -31,8 +31,8 @@ pub struct Suppressions(Arc<BTreeMap<String, List>>);
 struct List {
     /// Maps an [`EntryKey`] to the entry's other fields.
     entries: PackedMap,
-    /// An index of the readable entries: the [`fingerprint`] of the hashed address, then the entry's key. Erasures need it
-    /// because they know only hashes.
+    /// An index of the readable entries: the [`fingerprint`] of the hashed address, then the
+    /// entry's key. Erasures need it because they know only hashes.
     by_hash: PackedMap,
     /// The size of the entries in the stored catalog.
     stored_bytes: usize,
@@ -42,7 +42,8 @@ struct List {
     choices: usize,
 }
 
-/// Encodes an [`EntryKey`] as bytes with the same sort order. A zero byte ends the address, so any zero within it is escaped.
+/// Encodes an [`EntryKey`] as bytes with the same sort order. A zero byte ends the address, so any
+/// zero within it is escaped.
 fn key_of(address: &str, reason: i32, topic: &str) -> Vec<u8> {
     let address = address.replace('\x01', "\x01b").replace('\0', "\x01a");
     [address.as_bytes(), &[0], &reason.to_be_bytes(), topic.as_bytes()].concat()
@@ -127,8 +128,9 @@ impl Suppressions {
         self.search(workspace, from, 0, "")
     }
 
-    /// The entries from `from` on whose address contains `text` and whose reason is `reason`, unless that is 0. A search
-    /// with few matches reads the whole list, so run it where blocking is allowed.
+    /// The entries from `from` on whose address contains `text` and whose reason is `reason`,
+    /// unless that is 0. A search with few matches reads the whole list, so run it where blocking
+    /// is allowed.
     pub fn search<'a>(
         &'a self,
         workspace: &str,

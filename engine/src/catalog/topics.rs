@@ -1,8 +1,8 @@
 //! People's choices of topics, which are entries of the suppression list.
 //!
-//! An opt-out is listed under the person's address, and under a hash of each of the customer's identifiers. The entries under
-//! identifiers follow the customer through merges and changes of address. They use the reason codes [`LEFT`] and [`JOINED`],
-//! and the API never lists them.
+//! An opt-out is listed under the person's address, and under a hash of each of the customer's
+//! identifiers. The entries under identifiers follow the customer through merges and changes of
+//! address. They use the reason codes [`LEFT`] and [`JOINED`], and the API never lists them.
 
 use super::CatalogState;
 use super::consent::addresses_of;
@@ -15,10 +15,11 @@ use sojourn_journey::data::signal::Identifier;
 use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The reason code for a customer's opt-out from the entry's topic, which overrides [`JOINED`]. Without a topic, it covers
-/// all topics.
+/// The reason code for a customer's opt-out from the entry's topic, which overrides [`JOINED`].
+/// Without a topic, it covers all topics.
 pub const LEFT: i32 = 100;
-/// The reason code for a customer's subscription to the entry's topic. Without a topic, it records general consent.
+/// The reason code for a customer's subscription to the entry's topic. Without a topic, it records
+/// general consent.
 pub const JOINED: i32 = 101;
 
 /// Whether entries with this reason belong to a customer rather than to an address.
@@ -26,7 +27,8 @@ pub fn is_choice(reason: i32) -> bool {
     matches!(reason, LEFT | JOINED)
 }
 
-/// The hash that takes the place of an address in the suppression list entries for a customer record's own choices.
+/// The hash that takes the place of an address in the suppression list entries for a customer
+/// record's own choices.
 pub fn choice_key(workspace: &str, record: RecordId) -> String {
     hashed_address(workspace, &format!("customer {record}"))
 }
@@ -77,8 +79,8 @@ impl CatalogState {
             .collect()
     }
 
-    /// Whether a person is subscribed to each of the policy's topics, followed by any other topics that they have unsubscribed
-    /// from.
+    /// Whether a person is subscribed to each of the policy's topics, followed by any other topics
+    /// that they have unsubscribed from.
     pub fn topic_choices(
         &self,
         workspace: &str,

@@ -1,4 +1,5 @@
-//! An immutable, compiled view of the catalog at one position, shared by everything that makes decisions.
+//! An immutable, compiled view of the catalog at one position, shared by everything that makes
+//! decisions.
 
 mod audiences;
 mod broadcasts;
@@ -37,15 +38,19 @@ pub struct View {
     /// The console's URL on this node, for `execution.url`.
     pub console_url: String,
     pub position: u64,
-    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
+    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is
+    /// sent.
     pub suspended: bool,
-    /// The period from the backup to the end of the hold, if the cluster was restored with a hold and has been released.
+    /// The period from the backup to the end of the hold, if the cluster was restored with a hold
+    /// and has been released.
     pub restore_gap: Option<(Time, Time)>,
-    /// Whether the definitions were compiled with the earlier or the current rules for interpreting values.
+    /// Whether the definitions were compiled with the earlier or the current rules for interpreting
+    /// values.
     pub rules: Rules,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
-    /// The time and log positions of the last restore, and the original times of consent signals that may be resent.
+    /// The time and log positions of the last restore, and the original times of consent signals
+    /// that may be resent.
     pub restored_consent: Option<Arc<sojourn_proto::stored::RestoredConsent>>,
     /// Workspaces by name.
     pub workspaces: BTreeMap<String, WorkspaceView>,

@@ -1,4 +1,5 @@
-//! The protobuf framing with which the catalog's large collections are written and read one entry at a time.
+//! The protobuf framing with which the catalog's large collections are written and read one entry
+//! at a time.
 
 use prost::encoding::{self, WireType};
 
@@ -72,7 +73,8 @@ impl Field {
     }
 }
 
-/// The offset at which a field belongs in a message that prost has encoded, which orders fields by number.
+/// The offset at which a field belongs in a message that prost has encoded, which orders fields by
+/// number.
 pub(super) fn offset_for(number: u32, message: &[u8]) -> usize {
     let mut offset = 0;
     while let Ok(Some(field)) = Field::read(&message[offset..])

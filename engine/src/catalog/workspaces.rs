@@ -1,6 +1,7 @@
 //! Workspace records, and the usage that nodes report against their quotas.
 //!
-//! A workspace also exists without a record if a journey or other definition belongs to it. It then has the default settings.
+//! A workspace also exists without a record if a journey or other definition belongs to it. It then
+//! has the default settings.
 
 use super::machine::CatalogState;
 use super::revised::TextKind;
@@ -13,7 +14,8 @@ use std::sync::Arc;
 
 /// The workspace that always exists.
 pub const DEFAULT: &str = "default";
-/// The most node processes that a day's usage lists separately. Older processes are combined into one total.
+/// The most node processes that a day's usage lists separately. Older processes are combined into
+/// one total.
 const PROCESSES: usize = 256;
 
 /// All workspace records.
@@ -82,7 +84,8 @@ impl Workspaces {
         Arc::make_mut(&mut self.records).insert(workspace.name.clone(), workspace);
     }
 
-    /// Drops usage that a wrong clock dated in the future, which would otherwise cause today's reports to be ignored.
+    /// Drops usage that a wrong clock dated in the future, which would otherwise cause today's
+    /// reports to be ignored.
     pub(super) fn drop_future_usage(&mut self, report: &UsageReport) {
         let processes = report.workspaces.iter().flat_map(|usage| &usage.processes);
         if let Some(now) = processes.map(|process| Time(process.at)).max() {
@@ -90,7 +93,8 @@ impl Workspaces {
         }
     }
 
-    /// Applies a node's usage report. A report for a later day replaces the stored day, and one for an earlier day is ignored.
+    /// Applies a node's usage report. A report for a later day replaces the stored day, and one for
+    /// an earlier day is ignored.
     pub(super) fn report(&mut self, report: UsageReport) {
         for reported in report.workspaces {
             let usage = self.usage.entry(reported.workspace.clone()).or_default();
@@ -114,7 +118,8 @@ impl Workspaces {
 /// Replaces a process's totals. The list is ordered by the arrival of each process's latest report.
 fn replace(processes: &mut Vec<ProcessUsage>, mut new: ProcessUsage) {
     if let Some(place) = processes.iter().position(|p| p.process == new.process) {
-        // Keep the higher totals, because a report whose proposal timed out may be applied after a newer one.
+        // Keep the higher totals, because a report whose proposal timed out may be applied after a
+        // newer one.
         let old = processes.remove(place);
         new.moves = new.moves.max(old.moves);
         new.actions = new.actions.max(old.actions);

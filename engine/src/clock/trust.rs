@@ -1,7 +1,8 @@
-//! Decides which time a node uses, from readings of its own clocks and those of its peers. This module is pure.
+//! Decides which time a node uses, from readings of its own clocks and those of its peers. This
+//! module is pure.
 //!
-//! Clocks are compared by their *offset*: their time minus this node's steady clock, in microseconds. An offset stays the
-//! same until the clock is set.
+//! Clocks are compared by their *offset*: their time minus this node's steady clock, in
+//! microseconds. An offset stays the same until the clock is set.
 
 use sojourn_journey::data::time::{Span, Time};
 
@@ -17,8 +18,9 @@ const SETTLE_IMPLAUSIBLE: Span = Span::from_seconds(3_600);
 const PLAUSIBLE_AHEAD: Span = Span::from_seconds(7 * 86_400);
 /// The largest ordinary jump back.
 const PLAUSIBLE_BACK: Span = Span::from_seconds(60);
-/// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock can be wrong: the length
-/// of a sleep comes from the hardware clock, and a virtual machine's counter may leap when it is migrated.
+/// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock
+/// can be wrong: the length of a sleep comes from the hardware clock, and a virtual machine's
+/// counter may leap when it is migrated.
 pub const LEASE: Span = Span::from_seconds(30);
 /// The longest downtime that is accepted without suspicion just after a boot, when the system clock
 /// may not be synchronised yet.
@@ -65,8 +67,8 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// The offset of a peer's clock. The round trip allows a range of offsets, and this picks the closest to `expected`, so
-    /// that a slow response never looks like a jump.
+    /// The offset of a peer's clock. The round trip allows a range of offsets, and this picks the
+    /// closest to `expected`, so that a slow response never looks like a jump.
     fn offset(&self, time: Time, expected: i64) -> i64 {
         let lowest = time.0.saturating_sub(self.answered.0);
         expected.min(time.0.saturating_sub(self.asked.0)).max(lowest)
@@ -96,7 +98,8 @@ struct Jump {
     offset: i64,
     /// The steady clock when the jump was first seen.
     since: Span,
-    /// Whether the node stops deciding meanwhile, because its own time is probably behind and new timers would fire early.
+    /// Whether the node stops deciding meanwhile, because its own time is probably behind and new
+    /// timers would fire early.
     pauses: bool,
 }
 
@@ -169,7 +172,8 @@ impl Trust {
         let peers: Vec<Sample> = peers.iter().filter(is_timely).copied().collect();
         let gap = self.leased_at.map_or(0, |at| now.steady.0 - at.0);
         if gap > LEASE.0 {
-            // The lease has ended, so as after a reboot, the node knows only a lower bound on the time.
+            // The lease has ended, so as after a reboot, the node knows only a lower bound on the
+            // time.
             self.offset -= gap;
             (self.has_started, self.is_continuous, self.jump) = (false, false, None);
         }
@@ -192,7 +196,8 @@ impl Trust {
         // If the system clock is wrong, the remembered time may still complete a majority.
         let remembered = || with_own(self.offset).filter(|_| self.is_continuous);
         let Some(offset) = with_own(now.offset()).or_else(remembered) else {
-            // Use a peer's confirmed time as the estimate meanwhile, because tokens and signatures are checked against it.
+            // Use a peer's confirmed time as the estimate meanwhile, because tokens and signatures
+            // are checked against it.
             let estimate =
                 peers.iter().find_map(|peer| Some(peer.offset(peer.confirmed?, self.offset)));
             if let Some(estimate) = estimate.filter(|_| !self.is_continuous) {
@@ -270,8 +275,9 @@ pub fn is_within(one: i64, other: i64, limit: Span) -> bool {
     one.abs_diff(other) <= limit.0.unsigned_abs()
 }
 
-/// The offset that at least `quorum` clocks agree on. Within the group that agrees best, this picks the lowest or highest
-/// offset, whichever is closer to `current`, so the time moves only as far as every clock in the group has.
+/// The offset that at least `quorum` clocks agree on. Within the group that agrees best, this picks
+/// the lowest or highest offset, whichever is closer to `current`, so the time moves only as far as
+/// every clock in the group has.
 fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i64) -> Option<i64> {
     let mut offsets: Vec<i64> = peers.chain([own]).collect();
     offsets.sort_unstable();

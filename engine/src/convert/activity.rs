@@ -1,5 +1,5 @@
-//! Converts the stored form of a customer's activity. Empty activity is omitted, so the encoding of records without any is
-//! unchanged.
+//! Converts the stored form of a customer's activity. Empty activity is omitted, so the encoding of
+//! records without any is unchanged.
 
 use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::data::time::Time;

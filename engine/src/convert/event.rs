@@ -26,7 +26,8 @@ pub fn event_to(event: &Event) -> v1::Event {
     }
 }
 
-/// Converts an event for storage. Its number and times are left out, because the part and the decision have them.
+/// Converts an event for storage. Its number and times are left out, because the part and the
+/// decision have them.
 pub fn event_to_stored(event: &Event) -> v1::Event {
     v1::Event { number: 0, at: 0, occurred: 0, what: Some(what_to(&event.what)) }
 }

@@ -1,4 +1,5 @@
-//! Converts the state that an execution inherits in a merge, and the details that runs keep for future merges.
+//! Converts the state that an execution inherits in a merge, and the details that runs keep for
+//! future merges.
 
 use super::migration::{pattern_from, pattern_to};
 use super::split::{assigned_from, assigned_to};

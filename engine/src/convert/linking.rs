@@ -31,7 +31,8 @@ fn all<T, U>(
     list.into_iter().map(convert).collect()
 }
 
-/// Packs a customer and executions for a merge, without the parts of the record that stay on the original shard.
+/// Packs a customer and executions for a merge, without the parts of the record that stay on the
+/// original shard.
 pub fn packed_to(customer: Arc<Customer>, executions: Vec<Arc<Execution>>, last_at: Time) -> Bytes {
     let empty = CustomerState::new(String::new(), Customer::new(customer.key.clone()), 0);
     let state = CustomerState { customer, executions, last_at, ..empty };

@@ -149,8 +149,8 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     Ok(Checked { signal, sent, content })
 }
 
-/// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order and framing must not
-/// change.
+/// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order
+/// and framing must not change.
 fn content(sent: &v1::Signal) -> u64 {
     // Hashing one buffer is faster than feeding a streaming hasher many small pieces.
     let mut framed = Vec::with_capacity(sent.data.len() + sent.attributes.len() + 256);

@@ -89,7 +89,8 @@ pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally)
     (stored.split, counts)
 }
 
-/// Converts one period of an experiment. The caller fills in what the catalog knows about its versions.
+/// Converts one period of an experiment. The caller fills in what the catalog knows about its
+/// versions.
 pub fn period_to(period: Period) -> v1::ExperimentPeriod {
     let (goal, outcome) = match period.measure {
         Measure::Goal { stage, .. } => (stage, ""),

@@ -444,8 +444,8 @@ mod tests {
             message: "action failed at attempt 8: 503".into(),
             action: Some(1),
         };
-        // Action 1 is pending under a new key and 2 under its original one. 3 has failed again under a new key, and 4 has
-        // failed.
+        // Action 1 is pending under a new key and 2 under its original one. 3 has failed again
+        // under a new key, and 4 has failed.
         let happened = [
             started,
             action(0),

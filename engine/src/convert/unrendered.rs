@@ -1,4 +1,5 @@
-//! Converts the data that is kept so that an action can be rendered again after it failed to render.
+//! Converts the data that is kept so that an action can be rendered again after it failed to
+//! render.
 
 use super::Unreadable;
 use super::signal::{signal_from_stored, signal_to};

@@ -1,5 +1,5 @@
-//! Collects a customer's addresses from their record and its history: current ones, earlier ones, and the recipients of
-//! their messages. Other people's addresses are left out.
+//! Collects a customer's addresses from their record and its history: current ones, earlier ones,
+//! and the recipients of their messages. Other people's addresses are left out.
 
 use super::fields::{self, Field, Holder};
 use crate::actions::recipients;
@@ -124,8 +124,8 @@ impl<'a> AddressBook<'a> {
         list.extend(field.addresses());
     }
 
-    /// Whether an address belongs to someone else. A third party's address counts as the customer's if it is the only way to
-    /// reach them.
+    /// Whether an address belongs to someone else. A third party's address counts as the customer's
+    /// if it is the only way to reach them.
     fn is_someone_elses(&self, address: &str) -> bool {
         let mut own = self
             .held
@@ -198,8 +198,8 @@ impl<'a> AddressBook<'a> {
             if holder == Holder::Customer || *name == self.customer.key.name {
                 all.extend(held.iter().cloned());
             } else if holder == Holder::Unclear || held.iter().any(|one| self.is_recipient(one)) {
-                // A pending email is readdressed when its attribute changes, so it may have gone to any address that the
-                // attribute has held.
+                // A pending email is readdressed when its attribute changes, so it may have gone to
+                // any address that the attribute has held.
                 all.extend(held.iter().filter(is_own).cloned());
             }
         }

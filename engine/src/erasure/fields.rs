@@ -73,8 +73,8 @@ pub(super) fn holder(name: &str) -> Holder {
     }
 }
 
-/// Like [`holder`], but ignores the objects around a field unless they name someone else, so that `order.email` is
-/// judged as `email`.
+/// Like [`holder`], but ignores the objects around a field unless they name someone else, so that
+/// `order.email` is judged as `email`.
 pub(super) fn nested_holder(name: &str) -> Holder {
     match (holder(name), name.rsplit_once('.')) {
         (Holder::Unknown, Some((_, last))) => holder(last),
@@ -118,7 +118,8 @@ pub(super) fn names_person(name: &str) -> bool {
     !is_thing(name) && forms.iter().any(|word| is_among(word, &[PERSON]))
 }
 
-/// Whether a field of an event is for someone other than its customer, as `approved_by` is and `requested_by` is not.
+/// Whether a field of an event is for someone other than its customer, as `approved_by` is and
+/// `requested_by` is not.
 pub(super) fn is_for_bystander(name: &str) -> bool {
     const OWN_ACT: &str = "requested ordered placed booked bought purchased paid submitted created opened sent \
                            initiated returned cancelled canceled";
@@ -159,7 +160,8 @@ impl Field {
         Field { name: name.to_owned(), text: value.to_owned(), is_identifier: true }
     }
 
-    /// The field's normalised addresses. Bare digits may be an ID or a date, so they count only under a name for a phone number.
+    /// The field's normalised addresses. Bare digits may be an ID or a date, so they count only
+    /// under a name for a phone number.
     pub fn addresses(&self) -> Vec<String> {
         let is_phone = || {
             let words = words(&self.name);
@@ -199,7 +201,8 @@ pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
 pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
     let identifiers =
         customer.identifiers.iter().map(|one| Field::identifier(&one.name, &one.value));
-    // A record that has reached its limit of identifiers keeps a new address only in `links.latest`.
+    // A record that has reached its limit of identifiers keeps a new address only in
+    // `links.latest`.
     let latest =
         customer.links.latest.iter().map(|(name, one)| Field::identifier(name, &one.value));
     let attributes = customer.attributes.iter().flat_map(|(name, one)| within(name, &one.value));

@@ -1,4 +1,5 @@
-//! Decides whether a retention period may erase a customer. The dry run, the search and the erasing decision all use this.
+//! Decides whether a retention period may erase a customer. The dry run, the search and the erasing
+//! decision all use this.
 
 use crate::catalog::View;
 use crate::shard::customer::CustomerState;
@@ -31,7 +32,8 @@ pub fn exemption(record: &CustomerState, view: &View) -> Option<Exemption> {
     (has_notice || audiences.has_armed_date(customer)).then_some(Exemption::Awaiting)
 }
 
-/// Since when a customer has been inactive; `None` if they are exempt or the record is not a customer.
+/// Since when a customer has been inactive; `None` if they are exempt or the record is not a
+/// customer.
 ///
 /// A merged record is judged by the customer that it was merged into, whose activity includes the
 /// merge and every later signal.

@@ -19,7 +19,8 @@ const RESULTS: &str = "accepted queued scheduled processed sending send sent def
     undelivered failed canceled dropped rejected blocked bounce bounced open opened read click clicked spamreport \
     spamcomplaint complaint complained unsubscribe unsubscribed";
 
-/// Whether a signal type reports on a message that was sent earlier, as `email.opened` and `sendgrid.bounce` do.
+/// Whether a signal type reports on a message that was sent earlier, as `email.opened` and
+/// `sendgrid.bounce` do.
 pub fn is_delivery_report(kind: &str) -> bool {
     let is_in = |list: &str, word: &str| list.split(' ').any(|w| w.eq_ignore_ascii_case(word));
     let mut words = kind.rsplit(['.', '_', '-']);

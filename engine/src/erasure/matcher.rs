@@ -25,7 +25,8 @@ use sojourn_proto::stored::Erasure;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The minimum length at which a value is matched anywhere. A shorter value matches only under its field name.
+/// The minimum length at which a value is matched anywhere. A shorter value matches only under its
+/// field name.
 const NOTABLE_BYTES: usize = 4;
 
 /// The kinds of search term by which a person is recognised. Each number seeds a hash that erasures
@@ -65,9 +66,11 @@ pub enum Match {
     Identifier,
     /// The data has one of the person's addresses.
     Address,
-    /// The data has one of the person's addresses, but only in a field such as `referrer`. It is erased, but not exported.
+    /// The data has one of the person's addresses, but only in a field such as `referrer`. It is
+    /// erased, but not exported.
     Bystander,
-    /// The data has one of the person's values, but perhaps by chance, or beside someone else's identifier.
+    /// The data has one of the person's values, but perhaps by chance, or beside someone else's
+    /// identifier.
     Possible,
 }
 
@@ -82,8 +85,8 @@ impl Match {
 #[derive(Clone, Debug, Default)]
 pub struct Person {
     workspace: String,
-    /// The hashes of the person's [terms](Term). The terms of other people who share an address are stored with their bits
-    /// inverted.
+    /// The hashes of the person's [terms](Term). The terms of other people who share an address are
+    /// stored with their bits inverted.
     terms: BTreeSet<u64>,
     addresses: BTreeSet<String>,
     /// Whether the person shared an address with a customer who was not erased. A match on the
@@ -226,8 +229,8 @@ pub fn address_of(identifier: &Identifier) -> Option<String> {
     field.addresses().contains(&address).then_some(address)
 }
 
-/// The field name under which events are likely to carry an identifier. Plain `id` becomes `customer`, because an event's
-/// `id` is usually its own.
+/// The field name under which events are likely to carry an identifier. Plain `id` becomes
+/// `customer`, because an event's `id` is usually its own.
 fn stem_of(name: &str) -> String {
     fields::stem(name).unwrap_or_else(|| "customer".to_owned())
 }

@@ -1,8 +1,9 @@
 //! Removes erased customers from other customers' link conflicts, which name the owner of an
 //! identifier that could not be linked.
 //!
-//! A decision drops such conflicts from a customer's state. History is redacted instead: the conflict stays, with an
-//! anonymous owner, so that a rebuild reaches the same state once it has applied that decision.
+//! A decision drops such conflicts from a customer's state. History is redacted instead: the
+//! conflict stays, with an anonymous owner, so that a rebuild reaches the same state once it has
+//! applied that decision.
 
 use super::RecordId;
 use crate::convert::Unreadable;
@@ -124,8 +125,8 @@ impl Mentions {
         Ok(changed)
     }
 
-    /// Whether a conflict's note contains an erased identifier as `name:value`. Only hashes are known and a value may
-    /// contain spaces, so this tries every end of a word.
+    /// Whether a conflict's note contains an erased identifier as `name:value`. Only hashes are
+    /// known and a value may contain spaces, so this tries every end of a word.
     fn is_named_in(&self, workspace: &str, note: &str, at: i64) -> bool {
         is_not_linked(note)
             && note.match_indices(':').any(|(colon, _)| {

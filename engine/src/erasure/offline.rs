@@ -1,4 +1,5 @@
-//! Applies erasures to shards that are being restored, before they are stored. All functions here block.
+//! Applies erasures to shards that are being restored, before they are stored. All functions here
+//! block.
 
 use super::RecordId;
 use super::mentions::Mentions;
@@ -36,7 +37,8 @@ pub fn mentions<'a>(erasures: impl IntoIterator<Item = &'a stored::Erasure>) -> 
 /// Repeats `erasures` on the restored shards, which must be in shard order. Returns the IDs of the
 /// records that it erased.
 ///
-/// The decisions get the index after each shard's position, where the restored shard's first checkpoint is written.
+/// The decisions get the index after each shard's position, where the restored shard's first
+/// checkpoint is written.
 ///
 /// # Errors
 /// A record cannot be read.

@@ -1,4 +1,5 @@
-//! Removes the quoted reply from an endpoint's or relay's error, because a reply can repeat a customer's data.
+//! Removes the quoted reply from an endpoint's or relay's error, because a reply can repeat a
+//! customer's data.
 //!
 //! The full error belongs in the customer's timeline, which is erased with them.
 
@@ -7,7 +8,8 @@ use regex::Regex;
 use sojourn_proto::{stored, v1};
 use std::sync::LazyLock;
 
-/// Matches the end of Sojourn's own text in an error, including the reply's status. The quoted reply follows it.
+/// Matches the end of Sojourn's own text in an error, including the reply's status. The quoted
+/// reply follows it.
 static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r" answered 3[0-9]{2}( [A-Z][a-z]+)*| answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
 });

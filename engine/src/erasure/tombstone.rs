@@ -1,7 +1,8 @@
 //! Replaces an erased record with a tombstone.
 //!
-//! A tombstone has an anonymous key and no workspace, so no query finds it. It continues the record's decision chain, merge
-//! revision and run numbers, so that stale decisions and merge steps are rejected and execution IDs are never reused.
+//! A tombstone has an anonymous key and no workspace, so no query finds it. It continues the
+//! record's decision chain, merge revision and run numbers, so that stale decisions and merge steps
+//! are rejected and execution IDs are never reused.
 
 use super::RecordId;
 use crate::convert::{Unreadable, need};

@@ -1,5 +1,5 @@
-//! The JSON events of a stream, which docs/connect/event-streams.md describes. Receivers rely on their IDs and keys, so keys may be
-//! added but never changed or removed.
+//! The JSON events of a stream, which docs/connect/event-streams.md describes. Receivers rely on
+//! their IDs and keys, so keys may be added but never changed or removed.
 
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_from;
@@ -81,8 +81,8 @@ pub(super) fn selected(stream: &v1::EventStream, decision: &Decision) -> Vec<Byt
     found
 }
 
-/// Whether an event comes from imported history. Only imports, and the timers that they make overdue, are decided as of an
-/// earlier time.
+/// Whether an event comes from imported history. Only imports, and the timers that they make
+/// overdue, are decided as of an earlier time.
 fn is_imported(decision: &Decision, event: &Event) -> bool {
     event.at < decision.at
         || matches!(&decision.cause, Cause::Signal(sent) if sent.history() != v1::History::Unspecified)

@@ -58,8 +58,8 @@ pub(crate) fn wants_suppression(stream: &v1::EventStream, removed: bool) -> bool
     names(stream, if removed { REMOVED } else { ADDED })
 }
 
-/// The customer's new consent, if a signal or merge changes it. Repeating an opt-out is not a change, so a CRM that echoes
-/// one causes no loop.
+/// The customer's new consent, if a signal or merge changes it. Repeating an opt-out is not a
+/// change, so a CRM that echoes one causes no loop.
 pub(crate) fn consent_change(
     cause: &Cause,
     before: Option<&Customer>,
@@ -105,7 +105,8 @@ pub(super) fn selected(
         Cause::Signal(sent) => Some(sent),
         _ => None,
     };
-    // Imported history sends no messages, but its opt-outs take effect now, so every stream gets them.
+    // Imported history sends no messages, but its opt-outs take effect now, so every stream gets
+    // them.
     let imported = signal.is_some_and(|sent| sent.history() != v1::History::Unspecified);
     let envelope = |id: String, kind: &str, occurred: Time, data: Value| {
         json!({

@@ -47,7 +47,8 @@ impl Trim {
     /// What remains of an encoded decision that is older than [`Trim::before`].
     pub fn remainder(&self, bytes: Bytes) -> Result<Option<Bytes>, Unreadable> {
         let decision = Decision::decode(&bytes)?;
-        // Keep erasures and full expiries, which tell lagging replicas and backups that the earlier history is gone.
+        // Keep erasures and full expiries, which tell lagging replicas and backups that the earlier
+        // history is gone.
         if decision.erasure().is_some() || decision.is_expiry() {
             return Ok(Some(bytes));
         }
@@ -56,7 +57,8 @@ impl Trim {
         let mut keeps = decision.parts.iter().map(|part| {
             part.events.iter().any(is_lasting) && self.kept.contains(&decision.execution_id(part))
         });
-        // Keep merge steps if any execution is kept, because they record where it came from or went.
+        // Keep merge steps if any execution is kept, because they record where it came from or
+        // went.
         let is_needed_step = matches!(decision.cause, Cause::Link(_)) && !self.kept.is_empty();
         if !is_needed_step && !keeps.clone().any(|keep| keep) {
             return Ok(None);

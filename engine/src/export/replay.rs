@@ -1,7 +1,7 @@
 //! Replays a customer's decisions into visits and executions.
 //!
-//! A row is final once its visit or execution has ended, and is written at that decision. The rows of live executions
-//! follow at the end, unless they are the same as in the previous export.
+//! A row is final once its visit or execution has ended, and is written at that decision. The rows
+//! of live executions follow at the end, unless they are the same as in the previous export.
 //!
 //! A merge moves live executions to another shard, whose exported log range (its *window*) may end
 //! before or after the merge. To avoid duplicates, the rows come from the last record that held the
@@ -92,7 +92,8 @@ impl Replay {
             }
             if live.execution.is_ended() {
                 ended(Ending::Execution(&live.execution));
-                // If the execution ended after the export's window, its row as of the window's end is still exported.
+                // If the execution ended after the export's window, its row as of the window's end
+                // is still exported.
                 live.handover = None;
                 self.departed.extend(live.current.is_some().then_some(live));
             } else {

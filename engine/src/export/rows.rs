@@ -1,4 +1,5 @@
-//! The columns of each exported table, and the rows that a selection keeps. docs/measure/export.md explains the columns.
+//! The columns of each exported table, and the rows that a selection keeps. docs/measure/export.md
+//! explains the columns.
 
 use crate::convert::linking::link_from;
 use crate::convert::{Unreadable, need};
@@ -106,8 +107,8 @@ const MESSAGES: &[(&str, Type)] = &[
     ("reason", Type::Text),
 ];
 
-/// The columns of a table in an export that started at this feature level. The node that serves an export adds the
-/// value of the last one, `exported_at`.
+/// The columns of a table in an export that started at this feature level. The node that serves an
+/// export adds the value of the last one, `exported_at`.
 pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
     let own = match table {
         ExportTable::Unspecified => Vec::new(),

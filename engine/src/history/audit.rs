@@ -1,9 +1,9 @@
-//! The rows of the audit trail: group u16 | time u64 | number u64 -> `stored::AuditRecord`. The group is the shard's
-//! number, or 65535 for the catalog.
+//! The rows of the audit trail: group u16 | time u64 | number u64 -> `stored::AuditRecord`. The
+//! group is the shard's number, or 65535 for the catalog.
 //!
-//! Applying an entry only queues its rows, because it holds locks that async code takes, and a write
-//! can wait for another shard's sync. The next read or checkpoint writes them, the group's next
-//! checkpoint syncs them, and a replay writes the same bytes under the same keys.
+//! Applying an entry only queues its rows, because it holds locks that async code takes, and a
+//! write can wait for another shard's sync. The next read or checkpoint writes them, the group's
+//! next checkpoint syncs them, and a replay writes the same bytes under the same keys.
 
 use super::engine::{Batch, Rows};
 use super::index::FORMAT;
@@ -60,8 +60,8 @@ impl Store {
         }
     }
 
-    /// Writes the queued rows. A failure also fails every later checkpoint, so the log still has the
-    /// rows when the node restarts.
+    /// Writes the queued rows. A failure also fails every later checkpoint, so the log still has
+    /// the rows when the node restarts.
     pub(super) fn write_queued_audit(&self) {
         let _writing = self.audit_queue.writing.lock();
         let queued = std::mem::take(&mut *self.audit_queue.rows.lock());

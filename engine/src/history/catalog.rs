@@ -1,7 +1,9 @@
-//! The history's copy of the catalog's last checkpoint, from which a node that has lost its checkpoints recovers.
+//! The history's copy of the catalog's last checkpoint, from which a node that has lost its
+//! checkpoints recovers.
 //!
-//! Up to feature level 8, the copy is one value. Later levels store compressed pieces under `piece` | generation u64 |
-//! number u64, and switch to a new generation only once all of its pieces are written.
+//! Up to feature level 8, the copy is one value. Later levels store compressed pieces under
+//! `piece` | generation u64 | number u64, and switch to a new generation only once all of its
+//! pieces are written.
 
 use super::{Damaged, Store};
 
@@ -102,7 +104,8 @@ impl Store {
         Ok(self.catalog_value(MANIFEST)?.is_some())
     }
 
-    /// Passes the copy of the catalog to `each`, piece by piece. Returns its manifest, or `None` if there is no copy.
+    /// Passes the copy of the catalog to `each`, piece by piece. Returns its manifest, or `None` if
+    /// there is no copy.
     ///
     /// # Errors
     /// The copy cannot be read, or `each` rejects a piece.

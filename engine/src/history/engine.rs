@@ -1,11 +1,12 @@
-//! The key-value interface under the history store: ordered keys in named keyspaces, written in batches and durable
-//! once synced. It is fjall in production, and [`Memory`] in simulations, which loses unsynced data in a crash.
+//! The key-value interface under the history store: ordered keys in named keyspaces, written in
+//! batches and durable once synced. It is fjall in production, and [`Memory`] in simulations, which
+//! loses unsynced data in a crash.
 //!
 //! Errors use fjall's error type.
 //!
 //! fjall holds its locks across syncs: the journal's while it persists, the list of keyspaces while
-//! it creates one, and a keyspace's list of tables after every flush and compaction. Even a read can
-//! therefore wait for several syncs, so every call that takes one of these locks goes through
+//! it creates one, and a keyspace's list of tables after every flush and compaction. Even a read
+//! can therefore wait for several syncs, so every call that takes one of these locks goes through
 //! [`in_place`]. Advancing an iterator takes none.
 
 mod memory;

@@ -139,10 +139,12 @@ impl Store {
 
     /// Removes erased customers from these shards' history, and then from the files. Blocks.
     ///
-    /// The erasure of a workspace lists no records, so without `erased`, every deleted row is removed.
+    /// The erasure of a workspace lists no records, so without `erased`, every deleted row is
+    /// removed.
     ///
     /// # Errors
-    /// A file cannot be written, the disk has too little room, or a backup or snapshot is still reading the old rows.
+    /// A file cannot be written, the disk has too little room, or a backup or snapshot is still
+    /// reading the old rows.
     pub fn purge(
         &self,
         shards: &[u16],
@@ -183,8 +185,8 @@ impl Store {
         self.scrub(&erased.iter().map(range).collect(), &matchers)
     }
 
-    /// Rewrites the records of a shard that mention erased customers. It reads all of the shard's history, one key range
-    /// at a time, and lets checkpoints through in between.
+    /// Rewrites the records of a shard that mention erased customers. It reads all of the shard's
+    /// history, one key range at a time, and lets checkpoints through in between.
     fn redact(&self, shard: u16, mentions: &Mentions) -> Result<(), Damaged> {
         let writer = self.writer(shard);
         let mut from = Bound::Included(record_key(shard, 0, 0).to_vec());

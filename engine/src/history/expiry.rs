@@ -1,4 +1,5 @@
-//! Deletes a customer's history up to the decision that expired it, or the part that has [expired by age](crate::expiry).
+//! Deletes a customer's history up to the decision that expired it, or the part that has [expired
+//! by age](crate::expiry).
 //!
 //! That decision is an ordinary record, so it also reaches lagging replicas and backups. When a
 //! store writes it, the store adds a to-do note to the `marks` keyspace (`shard u16 | 3 | customer
@@ -40,7 +41,8 @@ pub(super) fn notes_of(shard: u16) -> [u8; 3] {
 }
 
 impl Store {
-    /// Adds one customer's records to a batch. If any is an expiry or erasure, also adds a note to delete the earlier history.
+    /// Adds one customer's records to a batch. If any is an expiry or erasure, also adds a note to
+    /// delete the earlier history.
     pub(super) fn put_records(
         &self,
         batch: &mut Batch,
@@ -73,8 +75,8 @@ impl Store {
         }
     }
 
-    /// Deletes the history that is noted as expired, atomically per customer. This needs no sync, because a note that
-    /// survives a crash is processed again.
+    /// Deletes the history that is noted as expired, atomically per customer. This needs no sync,
+    /// because a note that survives a crash is processed again.
     pub(crate) fn delete_expired(&self, shard: u16) -> Result<(), Damaged> {
         let writer = self.writer(shard);
         let _writer = writer.lock();
@@ -100,8 +102,8 @@ impl Store {
         )
     }
 
-    /// Deletes the history that the decision at `index` expired by age, unless an erasure or a later expiry has deleted that
-    /// decision.
+    /// Deletes the history that the decision at `index` expired by age, unless an erasure or a
+    /// later expiry has deleted that decision.
     fn trim(
         &self,
         batch: &mut Batch,

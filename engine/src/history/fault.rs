@@ -1,5 +1,5 @@
-//! Detects damaged history files, either before they are opened or through fjall, which reports some damage by
-//! panicking.
+//! Detects damaged history files, either before they are opened or through fjall, which reports
+//! some damage by panicking.
 
 use parking_lot::Mutex;
 use sojourn_cluster::{Failure, damage_advice};
@@ -151,7 +151,8 @@ impl Faults {
         }
     }
 
-    /// Runs a write. A failure leaves the files in an unknown state, so all later writes are refused.
+    /// Runs a write. A failure leaves the files in an unknown state, so all later writes are
+    /// refused.
     pub(super) fn writing<T>(
         &self,
         doing: &str,
@@ -181,7 +182,8 @@ impl Faults {
     }
 }
 
-/// With less free space than this, which is less than one table, an unexplained failure is attributed to a full disk.
+/// With less free space than this, which is less than one table, an unexplained failure is
+/// attributed to a full disk.
 const NEARLY_FULL: u64 = 1 << 20;
 
 /// An error's message, taken from the underlying I/O error if there is one.
@@ -224,8 +226,8 @@ fn kind(error: &fjall::Error) -> Kind {
     }
 }
 
-/// The file that lists the keyspaces, one per line after [`LIST_HEAD`]. fjall would silently forget a keyspace whose files
-/// are lost.
+/// The file that lists the keyspaces, one per line after [`LIST_HEAD`]. fjall would silently forget
+/// a keyspace whose files are lost.
 const LIST: &str = "keyspaces.list";
 const LIST_HEAD: &str = "sojourn keyspaces 1";
 
@@ -312,7 +314,8 @@ pub(super) fn opening<T>(
     Ok(opened)
 }
 
-/// Checks the files before fjall opens them, because it treats a missing journal as empty and deletes unknown tables.
+/// Checks the files before fjall opens them, because it treats a missing journal as empty and
+/// deletes unknown tables.
 fn precheck(dir: &Path) -> Result<(), Damaged> {
     let faults = Faults::new(Some(dir));
     let doing = "inspecting its files";

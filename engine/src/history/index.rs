@@ -16,7 +16,8 @@ use prost::Message;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::stored;
 
-/// The format byte before each value in `ended` and `unmatched`. Packed customers have their own format byte.
+/// The format byte before each value in `ended` and `unmatched`. Packed customers have their own
+/// format byte.
 pub(super) const FORMAT: u8 = 1;
 
 /// The number of unmatched signals per stored value.
@@ -26,8 +27,8 @@ const UNMATCHED_TOGETHER: usize = 512;
 const EXPIRE: usize = 64;
 
 impl Store {
-    /// Adds a checkpoint's index entries to its batch. `at` is the shard's latest time. Unmatched signals up to the log
-    /// index `has` are already stored.
+    /// Adds a checkpoint's index entries to its batch. `at` is the shard's latest time. Unmatched
+    /// signals up to the log index `has` are already stored.
     pub(super) fn index(
         &self,
         batch: &mut engine::Batch,
@@ -73,7 +74,8 @@ impl Store {
         self.ended_where(shard, (from, to), at_most, |_, index| index <= last)
     }
 
-    /// Like [`Store::ended`], for the executions whose customer hash and log index `is_wanted` accepts.
+    /// Like [`Store::ended`], for the executions whose customer hash and log index `is_wanted`
+    /// accepts.
     pub fn ended_where(
         &self,
         shard: u16,
@@ -222,7 +224,8 @@ impl Store {
     }
 }
 
-/// Builds a value from the format byte, the newest signal's time, and the encoded signals as repeated field 1.
+/// Builds a value from the format byte, the newest signal's time, and the encoded signals as
+/// repeated field 1.
 pub(super) fn join_unmatched(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
     use prost::encoding::{WireType, encode_key, encode_varint};
     let bytes: usize = signals.iter().map(|s| s.remaining() + 6).sum();

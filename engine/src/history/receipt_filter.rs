@@ -16,16 +16,18 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
-/// A shard gets a filter after this many lookups between two checkpoints, and keeps it while it has a tenth as many.
+/// A shard gets a filter after this many lookups between two checkpoints, and keeps it while it has
+/// a tenth as many.
 const BUSY_LOOKUPS: usize = 1_000;
-/// The number of receipts that a checkpoint scans into the filter per keyspace lookup, so that building the filter costs
-/// about as much as the lookups did.
+/// The number of receipts that a checkpoint scans into the filter per keyspace lookup, so that
+/// building the filter costs about as much as the lookups did.
 const SCANNED_PER_PROBE: usize = 4;
 /// The most receipts that one checkpoint scans.
 const SCANNED_MAX: usize = 500_000;
 /// A node with more receipts than this builds no filters. They take two bytes per receipt.
 const RECEIPTS_MAX: usize = 64 << 20;
-/// A full filter has this many receipts per word, and lets about one new ID in 30 through to the index.
+/// A full filter has this many receipts per word, and lets about one new ID in 30 through to the
+/// index.
 const PER_WORD: usize = 8;
 
 /// A Bloom filter in which each hash sets four bits of one word.
@@ -56,8 +58,8 @@ impl Bloom {
         (&self.words[word as usize], bits)
     }
 
-    // Adds a receipt's hash. Relaxed ordering is enough, because the receipt stays in the shard's buffer, which is read
-    // under a lock, until after this call.
+    // Adds a receipt's hash. Relaxed ordering is enough, because the receipt stays in the shard's
+    // buffer, which is read under a lock, until after this call.
     fn add(&self, hash: u128) {
         let (word, bits) = self.place(hash);
         word.fetch_or(bits, Relaxed);
@@ -107,7 +109,8 @@ impl ReceiptFilters {
         filter.is_some_and(|filter| filter.unscanned.is_none() && !filter.bloom.may_have(hash))
     }
 
-    /// Adds receipts that are about to be committed. The caller must hold the shard's writer lock until they are.
+    /// Adds receipts that are about to be committed. The caller must hold the shard's writer lock
+    /// until they are.
     pub(super) fn add(&self, shard: u16, hashes: impl Iterator<Item = u128>) {
         let filter = self.0.lock().get(&shard).and_then(|s| s.filter.clone());
         if let Some(filter) = filter {
@@ -122,13 +125,15 @@ impl Store {
         self.receipt_filters.0.lock().remove(&shard);
     }
 
-    /// Starts, continues, renews or drops a shard's filter. The caller must hold the shard's writer lock.
+    /// Starts, continues, renews or drops a shard's filter. The caller must hold the shard's writer
+    /// lock.
     pub(super) fn update_receipt_filter(&self, shard: u16) {
         let (lookups, current) = match self.receipt_filters.0.lock().get_mut(&shard) {
             Some(state) => (std::mem::take(&mut state.lookups), state.filter.clone()),
             None => return,
         };
-        // On an error, drop the filter. Lookups then read the index, and report any damage themselves.
+        // On an error, drop the filter. Lookups then read the index, and report any damage
+        // themselves.
         let next = self.next_filter(shard, lookups, current).ok().flatten();
         if let Some(state) = self.receipt_filters.0.lock().get_mut(&shard) {
             state.filter = next;
@@ -151,7 +156,8 @@ impl Store {
                 if all > RECEIPTS_MAX {
                     return Ok(None);
                 }
-                // A filter that filled up during its initial scan was too small for this shard, so size the next by its count.
+                // A filter that filled up during its initial scan was too small for this shard, so
+                // size the next by its count.
                 let at_least = full
                     .filter(|filter| filter.unscanned.is_some())
                     .map_or(0, |filter| filter.bloom.added.load(Relaxed));
@@ -168,7 +174,8 @@ impl Store {
     }
 }
 
-/// Adds up to `budget` of a shard's receipts to a filter, and returns where to continue if there are more.
+/// Adds up to `budget` of a shard's receipts to a filter, and returns where to continue if there
+/// are more.
 fn scan(
     days: &[(u32, Space)],
     shard: u16,

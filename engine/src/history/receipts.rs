@@ -1,5 +1,5 @@
-//! The receipt index, which maps a signal's ID to its record. Each day has its own keyspace, so expiry only has to drop
-//! a keyspace.
+//! The receipt index, which maps a signal's ID to its record. Each day has its own keyspace, so
+//! expiry only has to drop a keyspace.
 
 use super::Keep;
 use super::engine::Space;
@@ -64,8 +64,8 @@ impl Store {
         self.days.lock().get(&day).cloned()
     }
 
-    /// Deletes the receipts from before the deduplication window, and the oldest days while the index is too large. Also
-    /// deletes the shard's expired history and unmatched signals.
+    /// Deletes the receipts from before the deduplication window, and the oldest days while the
+    /// index is too large. Also deletes the shard's expired history and unmatched signals.
     pub fn expire(&self, shard: u16, now: Time, keep: Keep) -> Result<(), Damaged> {
         self.expire_receipts(*keep.days(now).start())?;
 

@@ -103,8 +103,8 @@ impl Store {
         Ok(())
     }
 
-    /// The highest log index that a shard's history may contain, including an incoming transfer. A replica that has applied
-    /// less may find records that are ahead of its state.
+    /// The highest log index that a shard's history may contain, including an incoming transfer. A
+    /// replica that has applied less may find records that are ahead of its state.
     pub fn reach(&self, shard: u16) -> Result<u64, Damaged> {
         let writer = self.writer(shard);
         let mut writer = writer.lock();
@@ -117,8 +117,8 @@ impl Store {
     /// from after it are stored under its last day.
     ///
     /// # Errors
-    /// If the piece is invalid, out of order, for another shard or cannot be written. The transfer then ends and is
-    /// discarded.
+    /// If the piece is invalid, out of order, for another shard or cannot be written. The transfer
+    /// then ends and is discarded.
     pub fn take_piece(
         &self,
         shard: u16,
@@ -473,10 +473,12 @@ impl Store {
         }
     }
 
-    /// Deletes the history of a shard that this node no longer replicates. Its group must be closed.
+    /// Deletes the history of a shard that this node no longer replicates. Its group must be
+    /// closed.
     ///
-    /// The mark is deleted first, durably, so that partial history never looks complete. An interrupted deletion is finished
-    /// by the next call, [`Self::take_piece`] or the shard's next checkpoint.
+    /// The mark is deleted first, durably, so that partial history never looks complete. An
+    /// interrupted deletion is finished by the next call, [`Self::take_piece`] or the shard's next
+    /// checkpoint.
     ///
     /// # Errors
     /// A write failed, or the store is marked as corrupt.

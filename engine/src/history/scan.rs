@@ -1,4 +1,5 @@
-//! Reads the records of many customers with one iterator, which is much cheaper than a lookup for each.
+//! Reads the records of many customers with one iterator, which is much cheaper than a lookup for
+//! each.
 
 use super::engine::Rows;
 use super::fault::Damaged;

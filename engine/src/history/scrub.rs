@@ -1,7 +1,8 @@
-//! Removes deleted and overwritten rows from the history's files: from fjall's journal, and from its tables.
+//! Removes deleted and overwritten rows from the history's files: from fjall's journal, and from
+//! its tables.
 //!
-//! Writes continue meanwhile. Each step waits until the files that it replaces are gone, so success is observed rather
-//! than assumed, and a scrub that is interrupted can simply be repeated.
+//! Writes continue meanwhile. Each step waits until the files that it replaces are gone, so success
+//! is observed rather than assumed, and a scrub that is interrupted can simply be repeated.
 
 mod ranges;
 #[cfg(test)]
@@ -21,7 +22,8 @@ pub(super) const CUSTOMER_SPACES: [&str; 4] = ["records", "ended", "away", "unma
 const DOING: &str = "purging it";
 /// A key that no row has. Deleting it gives a keyspace something to flush.
 const NO_ROW: &[u8] = b"\xff\xff\xff\xff\xff";
-/// fjall starts a new journal only once the current one has 64 MB, so it is filled with values of this size.
+/// fjall starts a new journal only once the current one has 64 MB, so it is filled with values of
+/// this size.
 const PADDING_BYTES: usize = 4 << 20;
 const PADDINGS: usize = 32;
 /// How long each step waits for flushes, and for readers to release old rows.
@@ -70,11 +72,13 @@ struct Scrub<'a> {
 }
 
 impl Store {
-    /// Removes the rows that were deleted or overwritten before this call from the files, if they are in the key ranges of
-    /// these `customers`, or if the matcher for their keyspace accepts them. Blocks.
+    /// Removes the rows that were deleted or overwritten before this call from the files, if they
+    /// are in the key ranges of these `customers`, or if the matcher for their keyspace accepts
+    /// them. Blocks.
     ///
     /// # Errors
-    /// A file cannot be written, the disk has too little room, or a backup or snapshot is still reading the old rows.
+    /// A file cannot be written, the disk has too little room, or a backup or snapshot is still
+    /// reading the old rows.
     pub(super) fn scrub(
         &self,
         customers: &BTreeSet<Prefix>,
@@ -156,7 +160,8 @@ impl<'a> Scrub<'a> {
         Ok(())
     }
 
-    /// Checks that the disk can hold a copy of this many bytes, because a failed write would stop the node.
+    /// Checks that the disk can hold a copy of this many bytes, because a failed write would stop
+    /// the node.
     fn require_room(&self, bytes: u64) -> Result<(), String> {
         let needed = bytes + SPARE_BYTES;
         match crate::disk::free_bytes(self.dir()) {
@@ -194,7 +199,8 @@ impl<'a> Scrub<'a> {
         })
     }
 
-    /// Waits until the tables that have been replaced are gone. fjall deletes them when a flush finds them unused.
+    /// Waits until the tables that have been replaced are gone. fjall deletes them when a flush
+    /// finds them unused.
     fn delete_replaced(&self, space: &Keyspace) -> Result<(), String> {
         let dir = space.path().join("tables");
         let mut replaced = files(&dir, |_| true)?;
@@ -226,7 +232,8 @@ impl<'a> Scrub<'a> {
 
     fn flush(&self, space: &Keyspace) -> Result<(), String> {
         {
-            // A keyspace is dropped under this lock, and writing to a dropped one would stop the node.
+            // A keyspace is dropped under this lock, and writing to a dropped one would stop the
+            // node.
             let _names = self.store.names.lock();
             if !self.db.keyspace_exists(space.name()) {
                 return Ok(());
@@ -242,7 +249,8 @@ impl<'a> Scrub<'a> {
         })
     }
 
-    /// Makes fjall start a new journal and delete the old ones, which also moves all rows into tables.
+    /// Makes fjall start a new journal and delete the old ones, which also moves all rows into
+    /// tables.
     fn replace_journal(&self, dir: &Path, scratch: &Keyspace) -> Result<(), String> {
         let old = journals(dir)?;
         let padding = padding();
@@ -253,7 +261,8 @@ impl<'a> Scrub<'a> {
             self.write(|| scratch.insert(NO_ROW, padding.as_slice()))?;
             self.flush(scratch)?;
         }
-        // Each flush can start a compaction, so keyspaces without new rows are flushed only if that turns out to be necessary.
+        // Each flush can start a compaction, so keyspaces without new rows are flushed only if that
+        // turns out to be necessary.
         let mut is_repeat = false;
         self.until("the history's old journal was not released", || {
             for space in self.store.db.names().iter().filter_map(|name| self.space(name)) {

@@ -1,8 +1,8 @@
 //! Sends a consistent view of a shard's history to another node, in pieces.
 //!
-//! A customer's index entries change only through that customer's decisions: when an execution ends, or the customer is
-//! evicted or reloaded. A node that has the history up to `after` therefore needs only the later records and the index
-//! entries of the customers in them.
+//! A customer's index entries change only through that customer's decisions: when an execution
+//! ends, or the customer is evicted or reloaded. A node that has the history up to `after`
+//! therefore needs only the later records and the index entries of the customers in them.
 
 use super::Store;
 use super::chunk::{PIECE_BYTES, Packing};
@@ -56,8 +56,8 @@ enum Next {
 }
 
 impl Store {
-    /// Starts a transfer of a shard's history after the log index `after`, up to at least `up_to`. It holds a snapshot, so
-    /// fjall keeps old values until it is dropped.
+    /// Starts a transfer of a shard's history after the log index `after`, up to at least `up_to`.
+    /// It holds a snapshot, so fjall keeps old values until it is dropped.
     ///
     /// # Errors
     /// The history cannot be read, or ends before `up_to`.
@@ -119,8 +119,9 @@ impl OutgoingHistory {
         self.up_to
     }
 
-    /// The hashes of the last decision before the transferred range and of the last one overall, valid after the final
-    /// piece. Decision IDs are unique, so these distinguish histories with different entries at the same positions.
+    /// The hashes of the last decision before the transferred range and of the last one overall,
+    /// valid after the final piece. Decision IDs are unique, so these distinguish histories with
+    /// different entries at the same positions.
     pub fn newest(&self) -> [u64; 2] {
         self.newest
             .each_ref()
@@ -327,8 +328,8 @@ impl OutgoingHistory {
         Ok(more)
     }
 
-    /// Collects a value's unmatched signals that are within the range. A group is keyed by its first signal's position, so
-    /// signals with the same position are never split.
+    /// Collects a value's unmatched signals that are within the range. A group is keyed by its
+    /// first signal's position, so signals with the same position are never split.
     fn give_unmatched(
         &mut self,
         last: Option<stored::HistoryUnmatched>,

@@ -1,5 +1,5 @@
-//! Tests that a slow sync delays only the calls that need it. Each test holds a lock that fjall holds
-//! across its syncs, which is the same as a disk that does not finish them.
+//! Tests that a slow sync delays only the calls that need it. Each test holds a lock that fjall
+//! holds across its syncs, which is the same as a disk that does not finish them.
 
 use super::engine::{Db, Memory, Space};
 use super::{Damaged, Record, Store, Waiting};

@@ -1,9 +1,12 @@
-//! The on-disk history: one fjall database per node, with keys prefixed by shard. See [`super::engine`].
+//! The on-disk history: one fjall database per node, with keys prefixed by shard. See
+//! [`super::engine`].
 //!
-//! `records` holds one customer's records between two checkpoints: shard u16 | customer hash u64 | first log index u64
-//! -> `stored::PackedRecords`. `receipts-<day>` is one keyspace per day: shard u16 | id hash 16 bytes -> log index u64
+//! `records` holds one customer's records between two checkpoints: shard u16 | customer hash u64 |
+//! first log index u64 -> `stored::PackedRecords`. `receipts-<day>` is one keyspace per day: shard
+//! u16 | id hash 16 bytes -> log index u64
 //! | place u32. `marks` maps shard u16 -> `stored::HistoryMark`, and has further keys described in [`super::receive`].
-//! `catalog` holds a copy of the catalog's last checkpoint. The other keyspaces are described in [`super::index`].
+//! `catalog` holds a copy of the catalog's last checkpoint. The other keyspaces are described in
+//! [`super::index`].
 
 use super::Record;
 use super::audit::AuditQueue;
@@ -54,8 +57,8 @@ pub struct Store {
     pub(super) faults: Faults,
 }
 
-/// fjall's minimum journal size. Unflushed data stays in memory and is replayed on start, so a small journal saves both
-/// memory and time.
+/// fjall's minimum journal size. Unflushed data stays in memory and is replayed on start, so a
+/// small journal saves both memory and time.
 const JOURNAL_BYTES: u64 = 64 << 20;
 /// The size of the block cache. The operating system's page cache holds more.
 const CACHE_BYTES: u64 = 16 << 20;
@@ -63,8 +66,8 @@ const CACHE_BYTES: u64 = 16 << 20;
 pub(super) const MEMTABLE_BYTES: u64 = 8 << 20;
 
 pub(super) fn options() -> KeyspaceCreateOptions {
-    // Below level 0, filters and indexes are read in small parts. A large table's whole filter does not fit in the cache, so
-    // every lookup would read megabytes.
+    // Below level 0, filters and indexes are read in small parts. A large table's whole filter does
+    // not fit in the cache, so every lookup would read megabytes.
     let in_parts = || PartitioningPolicy::new([false, true]);
     KeyspaceCreateOptions::default()
         .max_memtable_size(MEMTABLE_BYTES)
@@ -72,8 +75,8 @@ pub(super) fn options() -> KeyspaceCreateOptions {
         .index_block_partitioning_policy(in_parts())
 }
 
-/// Options for data that repeats between customers: compression at every level, in blocks of a few dozen customers. fjall
-/// keeps the options that a keyspace was created with.
+/// Options for data that repeats between customers: compression at every level, in blocks of a few
+/// dozen customers. fjall keeps the options that a keyspace was created with.
 fn compressed() -> KeyspaceCreateOptions {
     options()
         .data_block_size_policy(fjall::config::BlockSizePolicy::all(16 << 10))
@@ -100,11 +103,13 @@ impl Store {
         let db = faults.reading("opening it", || {
             let builder = Database::builder(dir)
                 .cache_size(CACHE_BYTES)
-                // A second worker would spin while the first compacts, and the scrub relies on there being only one.
+                // A second worker would spin while the first compacts, and the scrub relies on
+                // there being only one.
                 .worker_threads(1)
                 .manual_journal_persist(true)
                 .max_journaling_size(JOURNAL_BYTES);
-            // The thread that flushes and compacts inherits its priority from the one that opens the database.
+            // The thread that flushes and compacts inherits its priority from the one that opens
+            // the database.
             background::run(|| builder.open()).map_err(fjall::Error::Io)?
         })?;
         Store::over(Db::Fjall(db), faults, listed)
@@ -203,8 +208,8 @@ impl Store {
         self.faults.failed()
     }
 
-    /// Refuses all further writes. The history disagrees with the rest of the data directory, and more writes would hide
-    /// that.
+    /// Refuses all further writes. The history disagrees with the rest of the data directory, and
+    /// more writes would hide that.
     pub fn mark_corrupt(&self, why: String) {
         self.faults.mark_corrupt(why);
     }
@@ -214,11 +219,13 @@ impl Store {
         self.faults.sound()
     }
 
-    /// Writes one checkpoint's history: first the receipts, then the records, indexes and mark in one atomic batch, followed
-    /// by a sync. Skips anything already received from another node. The mark never moves back.
+    /// Writes one checkpoint's history: first the receipts, then the records, indexes and mark in
+    /// one atomic batch, followed by a sync. Skips anything already received from another node. The
+    /// mark never moves back.
     ///
     /// # Errors
-    /// A write failed, or the store is marked as corrupt. Its contents are then unknown, and it refuses further writes.
+    /// A write failed, or the store is marked as corrupt. Its contents are then unknown, and it
+    /// refuses further writes.
     pub fn write(
         &self,
         shard: u16,
@@ -265,8 +272,8 @@ impl Store {
         Ok(all)
     }
 
-    /// Visits a customer's records from the log index `from` on, in order, until `f` returns false. Reads only the values
-    /// that this needs.
+    /// Visits a customer's records from the log index `from` on, in order, until `f` returns false.
+    /// Reads only the values that this needs.
     pub fn records_while(
         &self,
         shard: u16,
@@ -310,7 +317,8 @@ impl Store {
         Ok(())
     }
 
-    /// The records of one customer that were written together with the one at `index`, in log order.
+    /// The records of one customer that were written together with the one at `index`, in log
+    /// order.
     pub fn records_beside(
         &self,
         shard: u16,

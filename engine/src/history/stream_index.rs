@@ -1,7 +1,9 @@
-//! Lists, in log order, the decisions that event streams read, so that reading them never scans customers.
+//! Lists, in log order, the decisions that event streams read, so that reading them never scans
+//! customers.
 //!
-//! shard u16 | workspace hash u64 | log index u64 | customer hash u64 -> the decision's time (i64). Entries are derived
-//! from records as those are written, so transfers and restores rebuild them. They are dropped after [`STREAM_KEPT`].
+//! shard u16 | workspace hash u64 | log index u64 | customer hash u64 -> the decision's time (i64).
+//! Entries are derived from records as those are written, so transfers and restores rebuild them.
+//! They are dropped after [`STREAM_KEPT`].
 
 use super::engine::Batch;
 use super::store::be64;

@@ -1,5 +1,6 @@
-//! Rows of the list of unmatched signals, as they are buffered until a checkpoint. One signal can have a row for each of its
-//! customer's executions, so the fields that the rows share are held once.
+//! Rows of the list of unmatched signals, as they are buffered until a checkpoint. One signal can
+//! have a row for each of its customer's executions, so the fields that the rows share are held
+//! once.
 
 use crate::wire::{Writer, fields};
 use bytes::Buf;
@@ -12,12 +13,14 @@ pub struct UnmatchedRows {
     pub sub: u32,
     /// About how large the complete rows are, which is the memory that a checkpoint needs for them.
     pub(super) bytes: u64,
-    /// Length-delimited fields: the common beginning, the common end, and then the middle of each row.
+    /// Length-delimited fields: the common beginning, the common end, and then the middle of each
+    /// row.
     pieces: Box<[u8]>,
 }
 
 impl UnmatchedRows {
-    /// Encodes a row for each item. It has the fields that `head`, `middle` and `tail` write, in that order.
+    /// Encodes a row for each item. It has the fields that `head`, `middle` and `tail` write, in
+    /// that order.
     pub fn new<T>(
         (index, sub): (u64, u32),
         items: &[T],

@@ -1,7 +1,7 @@
 //! Compares the history's table files with the checksums that fjall recorded when it wrote them.
 //!
-//! Opening the store reads only a small part of each table, so a damaged block would otherwise go unnoticed until a
-//! query or backup needed it.
+//! Opening the store reads only a small part of each table, so a damaged block would otherwise go
+//! unnoticed until a query or backup needed it.
 
 use super::engine::Db;
 use super::{Damaged, Store};
@@ -14,7 +14,8 @@ use xxhash_rust::xxh3::Xxh3Default;
 
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// A table file, which never changes once it is written. This value keeps neither the file nor the store alive.
+/// A table file, which never changes once it is written. This value keeps neither the file nor the
+/// store alive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TableFile {
     path: PathBuf,
@@ -25,7 +26,8 @@ impl TableFile {
     /// Reads the whole file, and returns its size. Blocks.
     ///
     /// # Errors
-    /// It cannot be read or does not match its checksum. [`Store::verification_failed`] decides whether that is damage.
+    /// It cannot be read or does not match its checksum. [`Store::verification_failed`] decides
+    /// whether that is damage.
     pub fn verify(&self) -> io::Result<u64> {
         let mut file = BufReader::with_capacity(BUFFER_BYTES, File::open(&self.path)?);
         let mut hasher = Xxh3Default::new();
@@ -53,8 +55,8 @@ impl Store {
         in_place(|| table_files_of(db))
     }
 
-    /// Records an error of [`TableFile::verify`] as [damage](Store::damage), unless the file has been compacted away since
-    /// it was listed.
+    /// Records an error of [`TableFile::verify`] as [damage](Store::damage), unless the file has
+    /// been compacted away since it was listed.
     ///
     /// # Errors
     /// Returns `error` if it does not indicate damage, for example if too many files are open.
@@ -81,8 +83,8 @@ impl Store {
         self.damage().map_or(Ok(()), |why| Err(damaged(why.to_owned())))
     }
 
-    /// The first damage that a read or a verification has found since the store was opened. The store keeps accepting
-    /// writes, and reads that do not need the damaged part succeed.
+    /// The first damage that a read or a verification has found since the store was opened. The
+    /// store keeps accepting writes, and reads that do not need the damaged part succeed.
     pub fn damage(&self) -> Option<&str> {
         self.faults.damage()
     }

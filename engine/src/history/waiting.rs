@@ -19,7 +19,8 @@ pub type RecordPosition = (u64, u32);
 /// Receipts by id hash.
 pub type Receipts = HashMap<u128, RecordPosition>;
 
-/// The key of an ended execution: its customer hash, the hash of its journey and instance key, and its run.
+/// The key of an ended execution: its customer hash, the hash of its journey and instance key, and
+/// its run.
 pub type RunKey = (u64, u64, u32);
 
 /// An encoded index row, and the log position of its decision.
@@ -45,11 +46,13 @@ pub struct Batch {
     pub unmatched: Vec<UnmatchedRows>,
     /// The times of the decisions that event streams read, by workspace hash and position.
     streamed: BTreeMap<(u64, StreamPosition), Time>,
-    /// The log index of each erasure, by customer hash. Earlier history is hidden until it has been deleted.
+    /// The log index of each erasure, by customer hash. Earlier history is hidden until it has been
+    /// deleted.
     erased: BTreeMap<u64, u64>,
     /// The log index at which a customer's history passed the retention period, by customer hash.
     expired: BTreeMap<u64, u64>,
-    /// The history that has expired by age, by customer hash. Reads hide it until it has been deleted.
+    /// The history that has expired by age, by customer hash. Reads hide it until it has been
+    /// deleted.
     trims: BTreeMap<u64, Arc<Trim>>,
     bytes: u64,
 }
@@ -69,7 +72,8 @@ impl Waiting {
         if let Some(hash) = receipt {
             self.now.receipts.entry(hash).or_insert((record.index, record.sub));
         }
-        // Most customers have one record between two checkpoints, and a first push would make room for four.
+        // Most customers have one record between two checkpoints, and a first push would make room
+        // for four.
         self.now.records.entry(customer).or_insert_with(|| Vec::with_capacity(1)).push(record);
     }
 
@@ -78,7 +82,8 @@ impl Waiting {
         self.now.streamed.insert((workspace, position), at);
     }
 
-    /// Lists the decisions that event streams read, from a position on. At least the first `limit` are included.
+    /// Lists the decisions that event streams read, from a position on. At least the first `limit`
+    /// are included.
     pub fn streamed(
         &self,
         workspace: u64,
@@ -126,7 +131,8 @@ impl Waiting {
         self.both(|batch| batch.trims.get(&customer).cloned()).last()
     }
 
-    /// The log index before which history is about to be deleted, for the erased and expired customers in a range.
+    /// The log index before which history is about to be deleted, for the erased and expired
+    /// customers in a range.
     pub fn deletions(&self, customers: &RangeInclusive<u64>) -> BTreeMap<u64, u64> {
         let mut found = BTreeMap::new();
         for batch in std::iter::once(&self.now).chain(self.taken.as_deref()) {
@@ -234,8 +240,8 @@ impl Waiting {
         newest.flatten()
     }
 
-    /// The buffered unmatched signals before a log position, newest first. Returns `at_most` of them, plus any that share
-    /// the last one's position.
+    /// The buffered unmatched signals before a log position, newest first. Returns `at_most` of
+    /// them, plus any that share the last one's position.
     pub fn unmatched_before(&self, before: (u64, u32), at_most: usize) -> Vec<Note> {
         let taken = self.taken.as_deref();
         let all = std::iter::once(&self.now).chain(taken).flat_map(|batch| {

@@ -1,5 +1,5 @@
-//! Finds merges and unlinks that two shards disagree about. That happens only if the shards were copied at different
-//! moments, as in a restore from one node's data directory.
+//! Finds merges and unlinks that two shards disagree about. That happens only if the shards were
+//! copied at different moments, as in a restore from one node's data directory.
 
 use super::record::RecordState;
 use crate::convert::linking::{merge_from, packed_from};
@@ -55,7 +55,8 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         }
         let links = record.customer.links.linked.iter();
         for link in links.filter(|_| record.linking.state == RecordState::Customer) {
-            // Finishing the merge raises the revision by one, so a higher revision means that the record was also detached.
+            // Finishing the merge raises the revision by one, so a higher revision means that the
+            // record was also detached.
             if revision_of(&link.identifier) > link.revision + 1 {
                 report(format!("{} was unlinked, but {key} still lists it", link.identifier));
             }

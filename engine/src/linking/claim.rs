@@ -1,8 +1,9 @@
 //! Links an identifier that has no record yet, which is by far the most common merge.
 //!
-//! A *claim* is a freeze that succeeds only if the record does not exist. The router then knows the whole state that the
-//! record will offer, so it reads nothing and sends the offer along with the signal. The decisions are those of any other
-//! merge, and the record's owner still completes it if the router does not.
+//! A *claim* is a freeze that succeeds only if the record does not exist. The router then knows the
+//! whole state that the record will offer, so it reads nothing and sends the offer along with the
+//! signal. The decisions are those of any other merge, and the record's owner still completes it if
+//! the router does not.
 
 use super::route::Resolved;
 use super::{Answer, Records, Step, ask, input, owed};
@@ -28,8 +29,8 @@ pub struct Claim {
 }
 
 impl Decision {
-    /// Whether this decision freezes a record that did not exist before, at the request of a router that will complete
-    /// the merge.
+    /// Whether this decision freezes a record that did not exist before, at the request of a router
+    /// that will complete the merge.
     pub fn is_claim(&self) -> bool {
         let Cause::Link(link) = &self.cause else {
             return false;
@@ -47,7 +48,8 @@ pub(super) fn terms(signal: &Signal) -> stored::Freeze {
     };
     stored::Freeze {
         cause: Some(cause_to(&cause)),
-        // An imported signal without a time counts as occurring now: the adopting record clamps `i64::MAX` to its own clock.
+        // An imported signal without a time counts as occurring now: the adopting record clamps
+        // `i64::MAX` to its own clock.
         history: signal.history.then(|| signal.time.map_or(i64::MAX, |time| time.0)),
         occurred: signal.time.map(|time| time.0),
         ..Default::default()
@@ -78,7 +80,8 @@ impl Claim {
         }
     }
 
-    /// The offer that the claimed record must send to `customer`. It omits the state, which is empty.
+    /// The offer that the claimed record must send to `customer`. It omits the state, which is
+    /// empty.
     pub(crate) fn offer(&self, customer: &Identifier, signal: &Signal) -> stored::Offer {
         stored::Offer {
             merge: Some(merge_to(&self.identifier, CLAIMED)),
@@ -100,8 +103,8 @@ impl Claim {
         ask(records, self.record(customer), &step, until).await == Answer::Done
     }
 
-    /// Completes the merge, given the customer's reply to the signal that carried the claim. It may be cancelled at any
-    /// point.
+    /// Completes the merge, given the customer's reply to the signal that carried the claim. It may
+    /// be cancelled at any point.
     pub(super) async fn complete(
         &self,
         records: &dyn Records,
@@ -111,11 +114,13 @@ impl Claim {
     ) {
         let record = self.record(customer);
         match reply {
-            // A new receipt proves the merge, because the customer decides the signal only once it owns the claimed identifier.
+            // A new receipt proves the merge, because the customer decides the signal only once it
+            // owns the claimed identifier.
             Reply::Receipt(receipt) if !receipt.duplicate && !receipt.decision.is_empty() => {
                 owed::finish(records, &record, CLAIMED, true).await;
             }
-            // Leave the merge to the record's owner, so that the sender learns at once that the customer's shard is unavailable.
+            // Leave the merge to the record's owner, so that the sender learns at once that the
+            // customer's shard is unavailable.
             Reply::NotOwner | Reply::Unknown(_) => {}
             _ => owed::offer(records, &record, self.offer(&customer.key, signal)).await,
         }

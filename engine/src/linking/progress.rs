@@ -1,4 +1,5 @@
-//! An owner's in-memory view of its shard's merges: whether a backup has paused them, and which ones are waiting.
+//! An owner's in-memory view of its shard's merges: whether a backup has paused them, and which
+//! ones are waiting.
 
 use crate::request::CustomerKey;
 use crate::shard::customer::DecisionId;
@@ -17,7 +18,8 @@ pub struct Merges {
 }
 
 impl Merges {
-    /// Stops new steps from being decided until [`Merges::resume`], for at most [`crate::limits::MERGE_PAUSE`].
+    /// Stops new steps from being decided until [`Merges::resume`], for at most
+    /// [`crate::limits::MERGE_PAUSE`].
     pub fn pause(&self) {
         *self.paused_until.lock() = Some(Instant::now() + crate::limits::MERGE_PAUSE);
     }

@@ -135,7 +135,8 @@ pub fn apply(
         Step::Detached(merge) => {
             let detaches = &mut record.linking.detaches;
             detaches.retain(|detach| detach.merge.as_ref() != Some(merge));
-            // Keep the revision: a frozen record may take this step, and its revision identifies the merge in progress.
+            // Keep the revision: a frozen record may take this step, and its revision identifies
+            // the merge in progress.
             return Ok(0);
         }
         Step::Conflicts(_) => return Ok(0),

@@ -1,4 +1,5 @@
-//! The part of linking that runs on the node that receives a request: follows pointers, and starts merges and unlinks.
+//! The part of linking that runs on the node that receives a request: follows pointers, and starts
+//! merges and unlinks.
 //!
 //! Pointers are never cached or shortened. A duplicate signal must visit every record in the chain,
 //! because its receipt is at whichever record first decided it.
@@ -20,7 +21,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
-/// No request is sent with less than this time left before its deadline, because its outcome would be unknown.
+/// No request is sent with less than this time left before its deadline, because its outcome would
+/// be unknown.
 const LAST_MOMENT: Duration = Duration::from_millis(20);
 /// How long a signal's reply may wait for the merge of its new identifier to finish.
 const COMPLETION_WAIT: Duration = Duration::from_secs(1);
@@ -28,7 +30,8 @@ const COMPLETION_WAIT: Duration = Duration::from_secs(1);
 /// Why a request did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// The deadline passed. A merge that was started still completes, and the request is safe to repeat.
+    /// The deadline passed. A merge that was started still completes, and the request is safe to
+    /// repeat.
     TimedOut,
     /// The request is not possible, for this reason.
     Refused(String),
@@ -41,7 +44,8 @@ pub struct Resolved {
     pub customer: Arc<Customer>,
     /// The record's revision.
     pub revision: u64,
-    /// The time of the record's last decision, or 0 if it has been evicted and has no signals in its history.
+    /// The time of the record's last decision, or 0 if it has been evicted and has no signals in
+    /// its history.
     pub last_at: Time,
 }
 
@@ -54,7 +58,8 @@ pub struct Router<'a> {
     first_reply: Option<Reply>,
 }
 
-/// Prepares a signal for the record of its first identifier. Most signals involve no other record, and so need no [`Router`].
+/// Prepares a signal for the record of its first identifier. Most signals involve no other record,
+/// and so need no [`Router`].
 pub fn address_to_first(route: &Route, signal: &mut Arc<Input>) {
     set_routing(signal, first_routing(route));
 }
@@ -101,7 +106,8 @@ impl<'a> Router<'a> {
         Router { first_reply, ..self }
     }
 
-    /// Links a signal's identifiers and has their customer decide it. Never returns [`Reply::Link`].
+    /// Links a signal's identifiers and has their customer decide it. Never returns
+    /// [`Reply::Link`].
     pub async fn send(&mut self, settings: &Settings, route: &Route, signal: Arc<Input>) -> Reply {
         let ends_history = history_of(&signal) == v1::History::Last;
         let end = ends_history.then(|| signal.clone());
@@ -148,7 +154,8 @@ impl<'a> Router<'a> {
             if let Some(claim) = routing.claim.take() {
                 self.complete(&claim, &at, &signal, &reply).await;
                 if matches!(reply, Reply::Link(Answer::Unlinked(_))) {
-                    // Send the signal again, because the completed merge has made this reply out of date.
+                    // Send the signal again, because the completed merge has made this reply out of
+                    // date.
                     match self.check_deadline() {
                         Ok(()) => continue,
                         Err(_) => return MERGING,
@@ -279,7 +286,8 @@ impl<'a> Router<'a> {
         Ok(conflicts)
     }
 
-    /// Finds the customer that an identifier belongs to, and waits while a merge or unlink is in progress.
+    /// Finds the customer that an identifier belongs to, and waits while a merge or unlink is in
+    /// progress.
     ///
     /// # Errors
     /// The deadline passed.

@@ -1,5 +1,5 @@
-//! The facts about an email that are known only when it is sent. They travel as its attempt's result, and are stored with the
-//! decision on that result.
+//! The facts about an email that are known only when it is sent. They travel as its attempt's
+//! result, and are stored with the decision on that result.
 
 use super::{Follower, ON_CHANNEL, SENT_SIGNAL, is_customer_email, signal_about};
 use crate::actions::recipients;
@@ -19,7 +19,8 @@ use sojourn_proto::v1::MessageEvent;
 /// The maximum number of characters of a subject that are recorded.
 pub(super) const SUBJECT_CHARS: usize = 200;
 
-/// The details of a sent email. History stores them as JSON, so fields may be added but never changed.
+/// The details of a sent email. History stores them as JSON, so fields may be added but never
+/// changed.
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Delivery {
@@ -73,7 +74,8 @@ pub(crate) fn to_store(
     reported(record, input).map(|(.., json)| json)
 }
 
-/// For an input that reports a pending email as sent, returns the execution, the action's number and the delivery as JSON.
+/// For an input that reports a pending email as sent, returns the execution, the action's number
+/// and the delivery as JSON.
 fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Execution, u64, String)> {
     let Input::ActionResult {
         execution: key,
@@ -90,9 +92,9 @@ fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Executi
     is_email.then(|| (execution, *action, result.to_json()))
 }
 
-/// Builds the `email.sent` signal for a sent email that raised none, if a condition has started to use that signal type since
-/// the relay accepted the email. The condition may have been backfilled from history before this result was recorded, and would
-/// then miss the email.
+/// Builds the `email.sent` signal for a sent email that raised none, if a condition has started to
+/// use that signal type since the relay accepted the email. The condition may have been backfilled
+/// from history before this result was recorded, and would then miss the email.
 pub(crate) fn missed_signal(
     workspace: &WorkspaceView,
     record: &CustomerState,

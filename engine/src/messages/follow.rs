@@ -1,5 +1,5 @@
-//! Derives the events of messages from one record's decisions. It follows the rules of `Tally::count_messages`, so the records
-//! agree with the journeys' message counts.
+//! Derives the events of messages from one record's decisions. It follows the rules of
+//! `Tally::count_messages`, so the records agree with the journeys' message counts.
 
 use super::delivery::{Delivery, SUBJECT_CHARS, is_on_channel};
 use super::{
@@ -37,8 +37,8 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Derives message events from one customer record's decisions, in order. The default has no shard, so it ignores webhooks and
-/// calls, and cannot look up a message class that was not recorded.
+/// Derives message events from one customer record's decisions, in order. The default has no shard,
+/// so it ignores webhooks and calls, and cannot look up a message class that was not recorded.
 #[derive(Default)]
 pub(crate) struct Follower<'a> {
     shard: Option<&'a ShardContext>,
@@ -112,8 +112,8 @@ impl<'a> Follower<'a> {
             }
         }
         self.events.retain(|event| !event.channel.is_empty());
-        // Ignore messages in expired history that is kept only for a timeline. Their opens and clicks are gone, so they
-        // would distort every rate.
+        // Ignore messages in expired history that is kept only for a timeline. Their opens and
+        // clicks are gone, so they would distort every rate.
         if decision.is_remainder() {
             self.events.clear();
         }
@@ -125,16 +125,16 @@ impl<'a> Follower<'a> {
         Ok(std::mem::take(&mut self.events))
     }
 
-    /// Whether `event` is the sending of a customer email for which no `email.sent` signal was raised. Call this only after all
-    /// decisions have been added.
+    /// Whether `event` is the sending of a customer email for which no `email.sent` signal was
+    /// raised. Call this only after all decisions have been added.
     pub fn lacks_signal(&self, event: &MessageEvent) -> bool {
         event.kind() == Kind::Sent
             && is_customer_email(event)
             && !self.signalled.contains(&event.email)
     }
 
-    /// Loads the pending and failed messages from an execution's state. This is needed when its earlier events are in another
-    /// record's history, or have expired.
+    /// Loads the pending and failed messages from an execution's state. This is needed when its
+    /// earlier events are in another record's history, or have expired.
     fn take_over(&mut self, workspace: &str, execution: &Execution) {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
@@ -151,8 +151,9 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Describes a message from its action alone; `None` if the action cannot be a message. A webhook or call that is not
-    /// currently a contact channel produces no events, unless its result shows that it was a channel at the time.
+    /// Describes a message from its action alone; `None` if the action cannot be a message. A
+    /// webhook or call that is not currently a contact channel produces no events, unless its
+    /// result shows that it was a channel at the time.
     fn describe(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
         let mut message = MessageEvent { place: action.place.clone(), ..MessageEvent::default() };
         if action.kind.goes_to(Destination::Relay) {
@@ -203,14 +204,15 @@ impl<'a> Follower<'a> {
             }
             EventKind::Retried { action: number, new_key, .. } => {
                 let (action, message) = self.unsent.get_mut(&(id, *number))?;
-                // Drop the failure that precedes the manual retry of a pending message, because the message did not really fail.
+                // Drop the failure that precedes the manual retry of a pending message, because the
+                // message did not really fail.
                 self.events.retain(|earlier| earlier.email != message.email);
                 self.events.push(occurs(message, Kind::Retried, ""));
                 if *new_key {
                     identify(message, idempotency_key(id, event.number, action));
                 }
-                // An action that could not be rendered has no recipient. Retrying it creates a new action with its own
-                // `Waiting` event, so add none here.
+                // An action that could not be rendered has no recipient. Retrying it creates a new
+                // action with its own `Waiting` event, so add none here.
                 if !action.to.is_empty() {
                     self.events.push(occurs(message, Kind::Waiting, ""));
                 }
@@ -261,8 +263,8 @@ impl<'a> Follower<'a> {
         Some(())
     }
 
-    /// Records any reaction to an email, such as an open or a complaint, that a signal reports. The ID of such a signal starts
-    /// with the email's idempotency key.
+    /// Records any reaction to an email, such as an open or a complaint, that a signal reports. The
+    /// ID of such a signal starts with the email's idempotency key.
     fn add_signal(&mut self, decision: &Decision, signal: &v1::Signal) {
         let suffix = match signal.r#type.as_str() {
             kind if kind != FEEDBACK && signal.source != OWN_SOURCE => return,
@@ -296,7 +298,8 @@ impl<'a> Follower<'a> {
             if !applies || !self.reactions.insert((email, kind)) {
                 continue;
             }
-            // After a merge, the email may be in another record's history. In that case, describe it from the signal's data.
+            // After a merge, the email may be in another record's history. In that case, describe
+            // it from the signal's data.
             let message = self.sent.get(&email).cloned().unwrap_or_else(|| MessageEvent {
                 email,
                 id: id.to_owned(),
@@ -323,8 +326,8 @@ fn identify(message: &mut MessageEvent, key: String) {
     (message.email, message.id) = (xxh3_64(key.as_bytes()), key);
 }
 
-/// Replays a customer's history, and calls `visit` for each decision within `indexes` that has message events. Stops early if
-/// `visit` returns false. Blocks.
+/// Replays a customer's history, and calls `visit` for each decision within `indexes` that has
+/// message events. Stops early if `visit` returns false. Blocks.
 pub(crate) fn replay(
     shard: &ShardContext,
     (workspace, hash): (&str, u64),
@@ -344,8 +347,8 @@ pub(crate) fn replay(
         if !indexes.contains(&record.index) {
             return Ok(true);
         }
-        // Tracking links carry no address. If another record sent the email before a merge, look up the address in that
-        // record's history.
+        // Tracking links carry no address. If another record sent the email before a merge, look up
+        // the address in that record's history.
         for event in &mut events {
             if let Some(customer) = &follower.merged
                 && matches!(event.kind(), Kind::Opened | Kind::Clicked | Kind::Unsubscribed)
@@ -375,8 +378,9 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
 
-/// Decodes a decision, or returns `None` if a cheap scan of its bytes shows that it cannot affect any message event. The
-/// constants below are paths of protobuf field numbers within `stored.Decision`.
+/// Decodes a decision, or returns `None` if a cheap scan of its bytes shows that it cannot affect
+/// any message event. The constants below are paths of protobuf field numbers within
+/// `stored.Decision`.
 pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     const EVENTS: [u32; 2] = [9, 5];
     const SIGNAL_TYPE: [u32; 3] = [7, 1, 3];
@@ -385,7 +389,8 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     const EXPIRY: [u32; 3] = [7, 7, 1];
     const ADOPTION: [u32; 3] = [7, 8, 3];
     const ENGAGEMENT: [u32; 2] = [40, 1];
-    // These are fields of `v1.Event`: `started`, `action`, `settled`, `retried`, `unrendered` and `migrated`.
+    // These are fields of `v1.Event`: `started`, `action`, `settled`, `retried`, `unrendered` and
+    // `migrated`.
     const FOLLOWED: [u32; 6] = [10, 19, 21, 34, 42, 120];
     let exists = |path: &[u32]| any(decision, path, &|_| Ok(true));
     let is_followed = |event: &[u8]| -> Result<bool, Unreadable> {

@@ -110,7 +110,8 @@ async fn scan(context: &ShardContext, horizon: Time) {
     }
 }
 
-/// The records under these hashes that are due. A record that cannot be read does not hold up the others. Blocks.
+/// The records under these hashes that are due. A record that cannot be read does not hold up the
+/// others. Blocks.
 fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<CustomerKey> {
     let report = |error: &ReadError| {
         tracing::error!(shard = context.shard, %error, "cannot read a record whose audiences are due");

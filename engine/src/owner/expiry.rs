@@ -17,7 +17,8 @@ use sojourn_journey::data::time::{Span, Time};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The maximum number of expiries per record in one retention period, because each expiry stores a copy of the record.
+/// The maximum number of expiries per record in one retention period, because each expiry stores a
+/// copy of the record.
 const STEPS: i64 = 10;
 /// The interval between scans of the shard. An incomplete scan is retried sooner.
 const ROUND: Span = Span::from_seconds(86_400);
@@ -26,7 +27,8 @@ const RETRY: Span = Span::from_seconds(600);
 const TICK: Duration = Duration::from_secs(1);
 /// How many buckets are read at a time.
 const PAGE: usize = 512;
-/// How many records expire concurrently. Each reads its history on a separate thread, whose heap does not shrink afterwards.
+/// How many records expire concurrently. Each reads its history on a separate thread, whose heap
+/// does not shrink afterwards.
 const TOGETHER: usize = 4;
 
 struct Due {

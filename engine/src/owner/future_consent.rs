@@ -1,7 +1,9 @@
-//! Backdates the consent that a wrong clock left in the future, as soon as the shard's time is found to be in the future.
+//! Backdates the consent that a wrong clock left in the future, as soon as the shard's time is
+//! found to be in the future.
 //!
-//! This does not wait for a repair. Once the wrong date has passed, the consent would look newer than the opt-outs that
-//! followed it. Backdating can only stop messages, so it is safe even if the shard's time was right after all.
+//! This does not wait for a repair. Once the wrong date has passed, the consent would look newer
+//! than the opt-outs that followed it. Backdating can only stop messages, so it is safe even if the
+//! shard's time was right after all.
 
 use super::Shard;
 use super::time_repair::decide_all;
@@ -16,7 +18,8 @@ use std::time::Duration;
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 impl Shard {
-    /// Starts to backdate future consent, if this node owns the shard and the shard's time is in the future. Call this regularly.
+    /// Starts to backdate future consent, if this node owns the shard and the shard's time is in
+    /// the future. Call this regularly.
     pub fn check_time(&self) {
         if let Some(session) = self.customers.session()
             && self.time_ahead().is_some()

@@ -19,7 +19,8 @@ const CALLS_WITHIN: Duration = Duration::from_secs(2);
 /// The extra time after a handover's deadline for committing the leases that workers still hold.
 pub const RECORD_LEASES_WITHIN: Duration = Duration::from_secs(1);
 
-/// Keeps a replica from starting outgoing attempts until it is dropped. Signals and timers are not affected.
+/// Keeps a replica from starting outgoing attempts until it is dropped. Signals and timers are not
+/// affected.
 #[must_use]
 pub struct SendingHold(Arc<Shard>);
 
@@ -85,8 +86,8 @@ impl SendingHold {
         &self.0
     }
 
-    /// Waits until the results of all running attempts are committed, and records the leases that workers still hold.
-    /// Returns false if the next owner may repeat something.
+    /// Waits until the results of all running attempts are committed, and records the leases that
+    /// workers still hold. Returns false if the next owner may repeat something.
     pub async fn settled(&self, until: Instant) -> bool {
         self.settle(until, until.min(Instant::now() + CALLS_WITHIN)).await
     }

@@ -1,7 +1,8 @@
 //! Lets the parts of one task wake each other without rescheduling it.
 //!
-//! When a task is woken while it runs, tokio queues it again and wakes another worker thread. That costs more than a
-//! decision, and a leadership's parts wake each other several times for every log entry.
+//! When a task is woken while it runs, tokio queues it again and wakes another worker thread. That
+//! costs more than a decision, and a leadership's parts wake each other several times for every log
+//! entry.
 
 use futures::task::AtomicWaker;
 use std::sync::Arc;

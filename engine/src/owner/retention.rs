@@ -1,4 +1,5 @@
-//! Finds evicted customers whose history has passed the retention period, and asks them to expire it.
+//! Finds evicted customers whose history has passed the retention period, and asks them to expire
+//! it.
 
 use crate::actors::active_customers::ActiveCustomers;
 use crate::limits;
@@ -18,8 +19,8 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// Customers are scanned ten times per retention period, and at least this often.
 const ROUND_MAX: Duration = Duration::from_secs(86_400);
 
-/// Whether a record points to a customer who is still active. The record's history is then part of that customer's, and must
-/// be kept.
+/// Whether a record points to a customer who is still active. The record's history is then part of
+/// that customer's, and must be kept.
 async fn is_still_needed(context: &ShardContext, record: &CustomerState, retention: Span) -> bool {
     let (Some(_), Some(records)) = (record.pointer(), context.remote.records()) else {
         return false;

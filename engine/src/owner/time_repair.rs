@@ -1,8 +1,8 @@
 //! Detects that a wrong clock has left a shard's decision time in the future, and repairs it when
 //! an operator asks.
 //!
-//! Each record is repaired by a decision of its own. The shard's time goes back last, so an interrupted repair leaves the
-//! problem visible and can simply be repeated.
+//! Each record is repaired by a decision of its own. The shard's time goes back last, so an
+//! interrupted repair leaves the problem visible and can simply be repeated.
 
 use super::Shard;
 use crate::actors::session::Session;
@@ -39,7 +39,8 @@ impl Shard {
         (ahead > AHEAD).then_some(ahead)
     }
 
-    /// Starts to repair the shard's time, if this node owns it. The repair ends with the leadership.
+    /// Starts to repair the shard's time, if this node owns it. The repair ends with the
+    /// leadership.
     pub fn repair_time(&self) {
         if let Some(session) = self.customers.session() {
             session.repair_wanted.notify_one();

@@ -21,7 +21,8 @@ use tokio::time::Instant;
 const PAGE: usize = 1_024;
 /// How many messages a shard discards concurrently.
 const AT_ONCE: usize = 128;
-/// How long a discard waits for attempts that started before the pause, in case they fail and must be discarded too.
+/// How long a discard waits for attempts that started before the pause, in case they fail and must
+/// be discarded too.
 const RUNNING_WITHIN: Duration = Duration::from_secs(15);
 /// The pause before a message is tried again.
 const RETRY: Duration = Duration::from_millis(200);
@@ -150,7 +151,8 @@ impl Shard {
         let shard = self.clone();
         let scope = pause.workspace.clone();
         let journey = pause.discard.clone().unwrap_or_default().journey;
-        // List the messages first, so that messages which journeys create in response to the discard are not discarded too.
+        // List the messages first, so that messages which journeys create in response to the
+        // discard are not discarded too.
         let listing = self.context.env.executor.blocking(move || {
             let mut messages = Vec::new();
             let is_complete = shard.each_message(
@@ -163,7 +165,8 @@ impl Shard {
                     }
                 },
             );
-            // The discard still finishes: a retry would decode the same bytes, and nobody can resume until it has.
+            // The discard still finishes: a retry would decode the same bytes, and nobody can
+            // resume until it has.
             if !is_complete {
                 tracing::error!(
                     shard = shard.context.shard,
@@ -183,7 +186,8 @@ impl Shard {
         Ok(count)
     }
 
-    /// Discards a message, and returns whether that succeeded. Otherwise the message still counts as waiting.
+    /// Discards a message, and returns whether that succeeded. Otherwise the message still counts
+    /// as waiting.
     async fn discard_one(
         &self,
         pause: &v1::SendingPause,
@@ -233,13 +237,14 @@ impl Shard {
     }
 }
 
-/// Whether a bucket may have an email with this template. Searching its bytes is much faster than unpacking them.
+/// Whether a bucket may have an email with this template. Searching its bytes is much faster than
+/// unpacking them.
 fn may_name_template(slot: &Slot, name: &str) -> bool {
     let Slot::Packed(bytes) = slot else {
         return true;
     };
-    // Search for the base name only, because an action may spell the language tag differently, or give the name as an
-    // unquoted number.
+    // Search for the base name only, because an action may spell the language tag differently, or
+    // give the name as an unquoted number.
     let (default, _) = email::template::split_name(name);
     let contains = |part: &[u8]| {
         let mut windows = bytes.windows(part.len().max(1));

@@ -14,7 +14,8 @@ use sojourn_journey::data::time::{Span, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The receipt index is relied on for at most this long, because it drops its older days if it runs out of space.
+/// The receipt index is relied on for at most this long, because it drops its older days if it runs
+/// out of space.
 const INDEXED: Span = Span::from_seconds(86_400);
 /// The memory limit of one shard's cache. A list that exceeds it alone is still cached.
 const CACHE_BYTES: usize = 8 << 20;
@@ -62,8 +63,8 @@ impl OldIds {
             .is_some_and(|list| now <= list.valid_until && list.indexes(id).is_empty())
     }
 
-    /// Caches a list, evicting the lists of the following hashes if necessary. Unlike evicting the oldest, this still gives
-    /// some hits when an import cycles through more customers than fit.
+    /// Caches a list, evicting the lists of the following hashes if necessary. Unlike evicting the
+    /// oldest, this still gives some hits when an import cycles through more customers than fit.
     fn insert(&mut self, hash: u64, list: List) {
         self.bytes += list.bytes();
         let mut dropped = Some(hash);

@@ -1,7 +1,8 @@
 //! Reads the signals of one record, from its in-memory trace if that is sufficient, and otherwise
 //! from history.
 //!
-//! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed that signal at the time.
+//! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed
+//! that signal at the time.
 
 use crate::convert::{Unreadable, need};
 use crate::limits::WHOLE_TRACE;
@@ -21,7 +22,8 @@ use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause
 const PAGE_BYTES: usize = 256 << 10;
 /// A page also ends after reading this many decisions, which bounds the duration of a request.
 const PAGE_DECISIONS: usize = 4_096;
-/// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing about its signal.
+/// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing
+/// about its signal.
 const EFFECTS: &[u32] = &[8, 9, 14, 40];
 
 /// Reads a page of a committed record's signals. Blocks.
@@ -42,12 +44,14 @@ pub(crate) fn read(
     Ok(page)
 }
 
-/// Whether the request needs a signal's data as well as its time; `None` if it does not need the signal at all.
+/// Whether the request needs a signal's data as well as its time; `None` if it does not need the
+/// signal at all.
 fn wants_data(request: &PastRequest, kind: &str, occurred: i64) -> Option<bool> {
     request.types.get(kind).map(|from| occurred >= *from).or(request.all_types.then_some(false))
 }
 
-/// The requested types that are notices of joining or leaving an audience. Traces do not contain these.
+/// The requested types that are notices of joining or leaving an audience. Traces do not contain
+/// these.
 fn notices(request: &PastRequest) -> impl Iterator<Item = &String> {
     request.types.keys().filter(|kind| notice_of(kind).is_some())
 }
@@ -196,7 +200,8 @@ fn from_history(
     Ok(page)
 }
 
-/// Whether an encoded decision has a signal that is wanted, or is the earliest so far. Most have neither, and are not decoded.
+/// Whether an encoded decision has a signal that is wanted, or is the earliest so far. Most have
+/// neither, and are not decoded.
 fn may_add_to(page: &PastPage, request: &PastRequest, decision: &[u8]) -> Result<bool, Unreadable> {
     let occurred = wire::field(decision, 6)?.value.cast_signed();
     let cause = wire::field(decision, 7)?.bytes;
@@ -206,8 +211,8 @@ fn may_add_to(page: &PastPage, request: &PastRequest, decision: &[u8]) -> Result
     Ok(!signal.is_empty() && (is_earliest || wants_data(request, kind, occurred).is_some()))
 }
 
-/// Visits the encoded decisions of a record's hash with their log indexes, from `from` to the record's last one, until
-/// `visit` returns `false`. Blocks.
+/// Visits the encoded decisions of a record's hash with their log indexes, from `from` to the
+/// record's last one, until `visit` returns `false`. Blocks.
 fn decisions(
     context: &ShardContext,
     hash: u64,

@@ -1,4 +1,5 @@
-//! Tracks each workspace's quota usage: this node's own counts, and the totals that other nodes have reported.
+//! Tracks each workspace's quota usage: this node's own counts, and the totals that other nodes
+//! have reported.
 
 use super::{Daily, is_future_day};
 use crate::clock::trust::TOLERANCE;
@@ -43,8 +44,8 @@ pub struct Meter {
 
 #[derive(Debug, Default)]
 struct Counts {
-    /// The day being counted, as YYYYMMDD. It moves back only when a wrong clock is corrected, so changing the time zone cannot
-    /// reset a day's quota twice.
+    /// The day being counted, as YYYYMMDD. It moves back only when a wrong clock is corrected, so
+    /// changing the time zone cannot reset a day's quota twice.
     day: u32,
     own: Used,
     /// This process's usage as the catalog has it.
@@ -57,7 +58,8 @@ struct Counts {
     /// Signals admitted since `measured_at`.
     signals: u64,
     measured_at: Time,
-    /// The time, in nanoseconds, at which the leaky bucket will have drained the signals admitted so far.
+    /// The time, in nanoseconds, at which the leaky bucket will have drained the signals admitted
+    /// so far.
     paid_at: i128,
     /// The limit that `paid_at` was calculated with.
     rate_limit: u64,
@@ -101,7 +103,8 @@ impl Meters {
         self.synced.load(Ordering::Acquire)
     }
 
-    /// The totals of this process that the catalog does not have yet. This also ends the current measurement of signal rates.
+    /// The totals of this process that the catalog does not have yet. This also ends the current
+    /// measurement of signal rates.
     pub fn report(&self, now: Time) -> UsageReport {
         let mut workspaces = Vec::new();
         for (workspace, meter) in self.all.lock().iter() {
@@ -202,9 +205,9 @@ impl Meter {
         self.counts.lock().reserved_moves -= 1;
     }
 
-    /// Admits `count` signals, or returns how long to wait. This is a leaky bucket that holds one second of signals; a batch
-    /// may overfill it, and later signals then wait longer. This node's rate is whatever the other nodes leave unused of
-    /// `limit`, but at least an equal share.
+    /// Admits `count` signals, or returns how long to wait. This is a leaky bucket that holds one
+    /// second of signals; a batch may overfill it, and later signals then wait longer. This node's
+    /// rate is whatever the other nodes leave unused of `limit`, but at least an equal share.
     pub(super) fn admit(
         &self,
         today: u32,

@@ -38,7 +38,8 @@ impl InFlight {
         }
     }
 
-    /// Lowers the in-flight limit below its configured value. Requests already in flight are unaffected.
+    /// Lowers the in-flight limit below its configured value. Requests already in flight are
+    /// unaffected.
     pub fn set_limit(&self, limit: usize) {
         self.limit.store(limit, Ordering::Relaxed);
     }
@@ -88,7 +89,8 @@ impl Permit {
         ];
         for (i, (in_flight, limit, cause)) in wanted.iter().enumerate() {
             if !in_flight.try_take(*limit) {
-                // Roll back without notifying. Otherwise a waiter's own failed attempt would wake it, in an endless loop.
+                // Roll back without notifying. Otherwise a waiter's own failed attempt would wake
+                // it, in an endless loop.
                 for (taken, ..) in &wanted[..i] {
                     taken.count.fetch_sub(1, Ordering::AcqRel);
                 }

@@ -1,4 +1,5 @@
-//! The keys that encrypt stored secrets. They come from each node's configuration, and never enter the log or a backup.
+//! The keys that encrypt stored secrets. They come from each node's configuration, and never enter
+//! the log or a backup.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -24,7 +25,8 @@ pub enum KeySource {
     File(PathBuf),
     /// The environment variable named in the configuration.
     Env(String),
-    /// The default key file in the data directory, which may not exist yet. It is used if the configuration names no keys.
+    /// The default key file in the data directory, which may not exist yet. It is used if the
+    /// configuration names no keys.
     Own(PathBuf),
 }
 
@@ -50,7 +52,8 @@ impl KeySource {
         }
     }
 
-    /// Creates the key in the data directory unless it exists, and returns its path. Calls must not overlap.
+    /// Creates the key in the data directory unless it exists, and returns its path. Calls must not
+    /// overlap.
     ///
     /// # Errors
     /// The configuration names other keys, or the file cannot be written.
@@ -179,7 +182,8 @@ impl Keyring {
     /// Decrypts a value.
     ///
     /// # Errors
-    /// The keyring lacks the value's key, or the value is damaged or belongs to another scope or name.
+    /// The keyring lacks the value's key, or the value is damaged or belongs to another scope or
+    /// name.
     pub fn open(&self, scope: &str, name: &str, sealed: &[u8]) -> Result<Vec<u8>, String> {
         let Some(key) = self.all().find(|key| sealed.starts_with(&key.id)) else {
             return Err(format!(

@@ -59,12 +59,14 @@ pub struct Decision {
     /// The customer's packed bucket, if it had been evicted to disk. The decision carries it so
     /// that replicas can apply the decision without reading their history.
     pub returned: Option<Bytes>,
-    /// Whether the signal is added to the customer's trace. Set only once every node supports traces.
+    /// Whether the signal is added to the customer's trace. Set only once every node supports
+    /// traces.
     pub traced: bool,
-    /// Set from feature level 8, where every replica counts the decision's messages and transitions.
+    /// Set from feature level 8, where every replica counts the decision's messages and
+    /// transitions.
     pub counted: Option<Counted>,
-    /// The resulting state, on the node that made the decision. It is not stored, so other replicas and replays derive it
-    /// from the events.
+    /// The resulting state, on the node that made the decision. It is not stored, so other replicas
+    /// and replays derive it from the events.
     pub outcome: Option<Outcome>,
 }
 
@@ -75,22 +77,27 @@ pub struct Counted {
     pub engagement: Option<Box<Engagement>>,
     /// Set from feature level 9, where every replica also counts the decision by hour.
     pub hourly: bool,
-    /// Set from feature level 9: the additions to the customer's [recent messages](super::send_log).
+    /// Set from feature level 9: the additions to the customer's [recent
+    /// messages](super::send_log).
     pub sends: Option<stored::Sends>,
     /// Set from feature level 9 if [event streams](crate::event_stream) may need the decision.
     pub streamed: bool,
-    /// Set from feature level 10 if an execution has ended: its exit counts in the hour in which it occurred.
+    /// Set from feature level 10 if an execution has ended: its exit counts in the hour in which it
+    /// occurred.
     pub by_event_time: bool,
-    /// Set from feature level 10 for a command: a pending message that it skips does not count as failed.
+    /// Set from feature level 10 for a command: a pending message that it skips does not count as
+    /// failed.
     pub manual_skips: bool,
-    /// Set from feature level 10, for event streams: the customer's new consent, if the decision changes it.
+    /// Set from feature level 10, for event streams: the customer's new consent, if the decision
+    /// changes it.
     pub subscribed: Option<bool>,
 }
 
-// Debug builds compare this with the state that the events produce. In release builds, only `sojourn cluster verify` detects
-// a difference from the other replicas, which apply the events.
+// Debug builds compare this with the state that the events produce. In release builds, only
+// `sojourn cluster verify` detects a difference from the other replicas, which apply the events.
 
-/// The state that the owner computed while deciding. Apply reuses it, which avoids computing and holding a second copy.
+/// The state that the owner computed while deciding. Apply reuses it, which avoids computing and
+/// holding a second copy.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The customer record.
@@ -125,8 +132,8 @@ impl Decision {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.by_age)
     }
 
-    /// Whether this decision has expired, and is kept only for an execution's timeline. It then names itself as its
-    /// predecessor, so a rebuild ignores it.
+    /// Whether this decision has expired, and is kept only for an execution's timeline. It then
+    /// names itself as its predecessor, so a rebuild ignores it.
     pub fn is_remainder(&self) -> bool {
         self.previous == Some(self.id)
     }
@@ -137,7 +144,8 @@ impl Decision {
             || self.expires_by_age()
     }
 
-    /// The record's [`active_at`](super::customer::CustomerState::active_at) after a decision that is not passive.
+    /// The record's [`active_at`](super::customer::CustomerState::active_at) after a decision that
+    /// is not passive.
     pub fn active_at(&self) -> Time {
         match &self.cause {
             stored::cause::Cause::Leave(leave) => Time(leave.active_at),

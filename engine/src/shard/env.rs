@@ -1,4 +1,5 @@
-//! The machine resources that a shard uses besides its log, checkpoints and history. Each can be real or simulated.
+//! The machine resources that a shard uses besides its log, checkpoints and history. Each can be
+//! real or simulated.
 
 use crate::clock::Clock;
 use sojourn_cluster::Executor;

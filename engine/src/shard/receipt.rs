@@ -1,5 +1,5 @@
-//! Builds a signal's receipt from its record, so that a duplicate can get the original receipt for as long as the
-//! record exists.
+//! Builds a signal's receipt from its record, so that a duplicate can get the original receipt for
+//! as long as the record exists.
 
 use super::decision::{Decision, DecisionPart};
 use crate::convert::event::fate_to;
@@ -53,7 +53,8 @@ fn with_parts(
         position: Some(v1::Position { shard: shard.into(), index }),
         at: decision.at.0,
         occurred: decision.occurred.0,
-        // `no_match` can also be true for a known customer, for example if the signal names another instance.
+        // `no_match` can also be true for a known customer, for example if the signal names another
+        // instance.
         no_match: decision.parts.is_empty() && is_signal(decision),
         duplicate: false,
         content_differs: false,
@@ -73,7 +74,8 @@ pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal
     }
 }
 
-/// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is never stored.
+/// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is
+/// never stored.
 pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
     let (stored::cause::Cause::Signal(recorded), Input::Signal { sent, .. }) =
         (&decision.cause, input)

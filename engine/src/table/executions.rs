@@ -81,8 +81,8 @@ impl Decided<'_> {
 }
 
 impl Execution {
-    /// Adds an input that only supplies column values. It replaces the previous such input if it overwrites all of its
-    /// values, so that an execution that receives many signals stays small.
+    /// Adds an input that only supplies column values. It replaces the previous such input if it
+    /// overwrites all of its values, so that an execution that receives many signals stays small.
     fn add_idle(&mut self, time: i64, values: Values<'_>) {
         let is_overwritten = |start: &usize| match Rows(&self.rows[*start..]).next() {
             Some(Row::Input { time: then, values: mut old }) => {
@@ -297,7 +297,8 @@ impl Executions {
         Ok(self.all.len() - 1)
     }
 
-    /// Writes the rows of an input and its effects. They are dropped if the execution is unknown, as when its start has expired.
+    /// Writes the rows of an input and its effects. They are dropped if the execution is unknown,
+    /// as when its start has expired.
     fn flush(&mut self, index: Option<usize>, input: Row<'_>, waiting: &mut Vec<u8>) {
         if let Some(execution) = index.map(|index| &mut self.all[index]) {
             let is_idle = self.variables.is_empty() && self.moves.is_empty() && waiting.is_empty();

@@ -1,5 +1,5 @@
-//! The rows of the event table, and their encoding on pages and in memory. Nodes of different releases exchange them, so
-//! a new kind of row needs a feature level.
+//! The rows of the event table, and their encoding on pages and in memory. Nodes of different
+//! releases exchange them, so a new kind of row needs a feature level.
 //!
 //! A row is a tag and its fields. A name is a 1-based index into the page's list of names, and a
 //! column is an index into the request's columns. Values are not interned, so removing a customer's
@@ -10,8 +10,8 @@ use prost::encoding::encode_varint;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_paths::Ending;
 
-// These columns are added without being requested, so their indexes lie beyond all requested columns. Earlier releases
-// ignore them.
+// These columns are added without being requested, so their indexes lie beyond all requested
+// columns. Earlier releases ignore them.
 /// A column of [`Row::Input`] that identifies its signal, if that affected several executions of
 /// one journey.
 pub const SHARED: usize = 1_000;
@@ -28,7 +28,8 @@ pub const ENDINGS: [(&str, Ending); 4] = [
     ("m", Ending::Merged),
 ];
 
-/// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come last.
+/// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come
+/// last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Row<'a> {
     /// The key of a record.
@@ -59,7 +60,8 @@ pub enum Row<'a> {
     Repeated(u32),
     /// The input cleared this column's variable.
     Cleared(u32),
-    /// The execution entered a stage, or ended. `is_caused` is false if a timer that fired with the input moved it.
+    /// The execution entered a stage, or ended. `is_caused` is false if a timer that fired with the
+    /// input moved it.
     Visit { name: u32, time: i64, is_caused: bool },
     /// An event that does not change the stage, such as a failed action or a reached goal.
     Detail { name: u32, time: i64 },
@@ -76,7 +78,8 @@ pub enum Row<'a> {
 pub struct Values<'a>(pub &'a [u8]);
 
 impl<'a> Values<'a> {
-    /// Returns the next value whose column `select` maps to something. The values before it are skipped without being read.
+    /// Returns the next value whose column `select` maps to something. The values before it are
+    /// skipped without being read.
     pub fn next_selected<T>(
         &mut self,
         select: impl Fn(usize) -> Option<T>,
@@ -99,7 +102,8 @@ impl<'a> Iterator for Values<'a> {
     }
 }
 
-/// Appends a value for [`Values`], unless it is empty. A very long one is shortened, but stays distinct.
+/// Appends a value for [`Values`], unless it is empty. A very long one is shortened, but stays
+/// distinct.
 pub fn put_value(to: &mut Vec<u8>, column: usize, text: &str) {
     if text.is_empty() {
         return;

@@ -189,7 +189,8 @@ async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     assert!(pieces > 10, "{pieces} pieces, some of them twice");
     assert!(nodes[2].machine.history_is_whole());
 
-    // The new replica becomes the owner, and reloads evicted customers from the history that it received.
+    // The new replica becomes the owner, and reloads evicted customers from the history that it
+    // received.
     let voters = BTreeSet::from([1, 2, 3]);
     leads.change_voters(voters, soon()).await.expect("changed");
     leads.caught_up(3, soon()).await.expect("it keeps up");

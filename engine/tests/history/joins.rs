@@ -1,4 +1,5 @@
-//! A replica ends up with the same history and state as its source, however the transfer is interrupted.
+//! A replica ends up with the same history and state as its source, however the transfer is
+//! interrupted.
 
 use super::fixtures::*;
 use sojourn_cluster::Machine;
@@ -98,7 +99,8 @@ fn history_may_be_ahead_of_the_state() {
     let mut source = TestShard::new();
     source.usual();
     let snapshot = source.first.checkpoint();
-    // After the checkpoint, one customer is reloaded, one is reloaded and evicted again, one is evicted and one ends.
+    // After the checkpoint, one customer is reloaded, one is reloaded and evicted again, one is
+    // evicted and one ends.
     source.send([6, 7], "shop.opened");
     source.send([7, 0], "shop.closed");
     source.send([7, 3], "leaves");

@@ -262,7 +262,8 @@ fn a_transfer_is_a_snapshot_from_its_start() {
     let place = TestReplica::new();
     let first = given.next_piece().expect("read").expect("a piece");
     place.machine.take_history(&first).expect("it is taken");
-    // Meanwhile, customers are reloaded and evicted, checkpoints are written, and a day of receipts expires.
+    // Meanwhile, customers are reloaded and evicted, checkpoints are written, and a day of receipts
+    // expires.
     let back: Vec<usize> = (0..30).filter(|n| n % 10 > 5).collect();
     source.send(back.clone(), "shop.opened");
     source.send((0..30).filter(|n| n % 10 == 4), "leaves");

@@ -1,6 +1,8 @@
-//! One real shard in this process, with its actors, scheduler, Raft group and history, on simulated disks.
+//! One real shard in this process, with its actors, scheduler, Raft group and history, on simulated
+//! disks.
 //!
-//! The clock stands still between steps, and every method returns only once the shard has nothing left to do.
+//! The clock stands still between steps, and every method returns only once the shard has nothing
+//! left to do.
 
 use crate::script::{self, Step, WORKSPACE};
 use crate::surroundings::{Loopback, Surroundings};
@@ -60,7 +62,8 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// An engine at [`script::start`], whose workspace has only its identity settings. Nothing expires.
+    /// An engine at [`script::start`], whose workspace has only its identity settings. Nothing
+    /// expires.
     pub fn start() -> Engine {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         #[cfg(tokio_unstable)]

@@ -137,7 +137,8 @@ fn redeliver(script: &mut Vec<Step>, random: &mut Random) {
     }
 }
 
-/// A random journey and two customers, with commands, imports, a migration, a merge and repeated signals.
+/// A random journey and two customers, with commands, imports, a migration, a merge and repeated
+/// signals.
 pub fn journeys(random: &mut Random) -> Vec<Step> {
     use scenario::Operation::*;
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
@@ -218,7 +219,8 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
     script
 }
 
-/// Random audiences and three customers, with late and imported signals, merges, unlinks, date entries and a capped entry.
+/// Random audiences and three customers, with late and imported signals, merges, unlinks, date
+/// entries and a capped entry.
 ///
 /// If a timer and an audience change are due at the same instant, the engine may handle either
 /// first. The journeys wait an odd time (7207s) so that the two never coincide.

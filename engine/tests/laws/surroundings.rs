@@ -1,4 +1,5 @@
-//! Stands in for the rest of a node: routes requests between records, counts capped entries, and leaves actions pending.
+//! Stands in for the rest of a node: routes requests between records, counts capped entries, and
+//! leaves actions pending.
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;

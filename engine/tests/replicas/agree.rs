@@ -1,4 +1,5 @@
-//! The same entries produce the same state, and a decision applies only to the state that it was made on.
+//! The same entries produce the same state, and a decision applies only to the state that it was
+//! made on.
 
 use crate::{Both, Owner, WAY, log, take};
 use bytes::Bytes;

@@ -1,5 +1,5 @@
-//! The same entries produce identical state on every replica, however it is held in memory. A decision applies only to the
-//! state that it was made on.
+//! The same entries produce identical state on every replica, however it is held in memory. A
+//! decision applies only to the state that it was made on.
 
 mod agree;
 mod customers;
@@ -162,7 +162,8 @@ fn take(state: &mut ShardState, index: u64, decision: &Decision, bytes: &Bytes) 
     apply(state, index, 0, decision, bytes).expect("the state can be read")
 }
 
-/// The owner's replica, and a follower that sees only encoded decisions and keeps every bucket packed.
+/// The owner's replica, and a follower that sees only encoded decisions and keeps every bucket
+/// packed.
 #[derive(Default)]
 struct Both {
     owner: ShardState,

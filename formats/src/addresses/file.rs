@@ -1,4 +1,5 @@
-//! Reads a suppression file twice: first to check all of it, and then to yield its entries a batch at a time.
+//! Reads a suppression file twice: first to check all of it, and then to yield its entries a batch
+//! at a time.
 
 use super::layout::{Layout, check_quotes, is_rounded, score};
 use crate::cells::is_unavailable;
@@ -64,7 +65,8 @@ pub struct SuppressionFile {
     topic: Option<usize>,
     /// The workspace's topics.
     topics: BTreeSet<String>,
-    /// Whether Sojourn wrote the file. Its topics are then kept even if this workspace does not define them yet.
+    /// Whether Sojourn wrote the file. Its topics are then kept even if this workspace does not
+    /// define them yet.
     is_export: bool,
     /// The number of opt-outs that were widened to all messages because their topic is unknown.
     widened: u64,
@@ -75,7 +77,8 @@ pub struct SuppressionFile {
 }
 
 impl SuppressionFile {
-    /// Opens a file and checks all of it; `-` is the standard input, which is copied to a temporary file.
+    /// Opens a file and checks all of it; `-` is the standard input, which is copied to a temporary
+    /// file.
     ///
     /// # Errors
     /// The file cannot be read, or its addresses cannot be found.
@@ -340,7 +343,8 @@ impl SuppressionFile {
     }
 }
 
-/// The column that limits opt-outs to a topic. In another product's file, that heading may mean something else.
+/// The column that limits opt-outs to a topic. In another product's file, that heading may mean
+/// something else.
 fn topic_column(
     headings: &[String],
     addresses: &[usize],

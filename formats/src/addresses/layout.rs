@@ -33,7 +33,8 @@ impl Layout {
         let has_address = |row: &Row| row.cells.iter().any(|cell| is_address(cell));
         let data = first.iter().position(has_address);
         let before = &first[..data.unwrap_or(first.len())];
-        // Several rows may contain an address heading, because a title can say "Emails" too. The widest is the header.
+        // Several rows may contain an address heading, because a title can say "Emails" too. The
+        // widest is the header.
         let header = before
             .iter()
             .enumerate()
@@ -166,14 +167,15 @@ impl Table<'_> {
     }
 }
 
-/// Scores a candidate separator by how many rows have an address in a cell of its own, and then by the number of cells.
+/// Scores a candidate separator by how many rows have an address in a cell of its own, and then by
+/// the number of cells.
 pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     let with_address = rows.iter().filter(|row| row.cells.iter().any(|cell| is_address(cell)));
     (with_address.count(), rows.iter().map(|row| row.cells.len()).sum())
 }
 
-/// Fails if a multi-line cell has an address after its first line. Two stray quotes have then probably merged several rows
-/// into one cell, and the opt-outs in those rows would be lost.
+/// Fails if a multi-line cell has an address after its first line. Two stray quotes have then
+/// probably merged several rows into one cell, and the opt-outs in those rows would be lost.
 pub(super) fn check_quotes(row: &Row, separator: u8) -> Result<(), String> {
     let mut parts = row
         .cells

@@ -1,5 +1,5 @@
-//! Finds the separator and header of a list of people. No mapping says which columns to expect, so the content has to
-//! reveal them.
+//! Finds the separator and header of a list of people. No mapping says which columns to expect, so
+//! the content has to reveal them.
 
 use super::email_address;
 use super::propose::names_a_person;
@@ -14,7 +14,8 @@ pub(super) fn has_address(row: &Row) -> bool {
     row.cells.iter().any(|cell| email_address(cell).is_some())
 }
 
-/// Scores a candidate separator. The right one leaves addresses in cells of their own, and gives most rows the same width.
+/// Scores a candidate separator. The right one leaves addresses in cells of their own, and gives
+/// most rows the same width.
 pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     let widths = || rows.iter().map(|row| row.cells.len()).filter(|w| *w > 1);
     let usual = widths().map(|width| (widths().filter(|w| *w == width).count(), width));
@@ -23,7 +24,8 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     (regular + rows.iter().filter(|row| has_address(row)).count(), width)
 }
 
-/// The index of the header, or of the first row of data if there is none. Titles have fewer cells than the table.
+/// The index of the header, or of the first row of data if there is none. Titles have fewer cells
+/// than the table.
 pub(super) fn first_row(rows: &[Row]) -> Option<usize> {
     let widest = rows.iter().map(Row::filled).max()?;
     let is_wide = |row: &Row| row.filled() * 2 > widest;

@@ -1,5 +1,5 @@
-//! Files with one identifier in each row, such as a list of customers to erase. Erasing cannot be undone, so a column is
-//! chosen without being named only if there is no doubt about it.
+//! Files with one identifier in each row, such as a list of customers to erase. Erasing cannot be
+//! undone, so a column is chosen without being named only if there is no doubt about it.
 
 use super::propose::{names_a_person, snake_case};
 use super::table::{Table, upload, with_encoding};

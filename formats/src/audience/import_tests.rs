@@ -4,7 +4,8 @@ use super::*;
 use rust_xlsxwriter::Workbook;
 use std::io::{Cursor, Write as _};
 
-/// Each row as its key, attributes, opt-outs and error. An opt-out that applies only to new customers ends in `?`.
+/// Each row as its key, attributes, opt-outs and error. An opt-out that applies only to new
+/// customers ends in `?`.
 fn read(name: &str, bytes: impl Into<Vec<u8>>) -> Result<Vec<String>, String> {
     let options = ListOptions {
         purpose: ListPurpose::Import,

@@ -19,7 +19,8 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 
 pub(super) const NAME_BYTES: usize = 64;
-/// Phone numbers are compared by this many trailing digits, so that they match with or without a country code.
+/// Phone numbers are compared by this many trailing digits, so that they match with or without a
+/// country code.
 const PHONE_DIGITS: usize = 9;
 
 pub(super) struct Converter<'a> {
@@ -112,8 +113,8 @@ impl<'a> Converter<'a> {
         mut take: impl FnMut(v1::AudienceRow) -> Result<(), String>,
     ) -> Result<(), String> {
         let opted_out = self.opted_out()?;
-        // These maps find duplicate rows. They grow with the file, so they hold only an identifier's hash and the part and
-        // line where it appeared.
+        // These maps find duplicate rows. They grow with the file, so they hold only an
+        // identifier's hash and the part and line where it appeared.
         let mut first_rows: HashMap<u64, (u32, u32)> = HashMap::with_capacity(self.file.rows);
         let mut mentions: HashMap<u64, (u32, u32)> = HashMap::new();
         let hasher = RandomState::new();
@@ -130,8 +131,8 @@ impl<'a> Converter<'a> {
                     .iter()
                     .map(|given| hasher.hash_one((&given.name, &given.value)));
                 let key = hashes.next().unwrap_or_default();
-                // Rows with different keys may share an address. But if one row's key is another row's secondary identifier,
-                // the later row is a duplicate.
+                // Rows with different keys may share an address. But if one row's key is another
+                // row's secondary identifier, the later row is a duplicate.
                 let others = Vec::from_iter(hashes.filter(|_| self.file.is_import()));
                 let earlier = others.iter().chain([&key]).find_map(|hash| first_rows.get(hash));
                 if let Some(&(part, line)) = earlier.or_else(|| mentions.get(&key)) {
@@ -174,8 +175,8 @@ impl<'a> Converter<'a> {
         self.file.consent.verdict(|column| row.cell(column))
     }
 
-    /// Maps the keys and addresses of people who must not be enrolled to the line of their opt-out. An opt-out in one row
-    /// excludes all of that person's rows.
+    /// Maps the keys and addresses of people who must not be enrolled to the line of their opt-out.
+    /// An opt-out in one row excludes all of that person's rows.
     fn opted_out(&self) -> Result<HashMap<String, u64>, String> {
         let mut lines = HashMap::new();
         if !self.file.is_import() && !self.file.consent_columns().is_empty() {
@@ -191,8 +192,8 @@ impl<'a> Converter<'a> {
         Ok(lines)
     }
 
-    /// Builds the customer to import for a row. Without a `member`, the result has only the row's opt-outs, which must be
-    /// recorded even if the row is rejected.
+    /// Builds the customer to import for a row. Without a `member`, the result has only the row's
+    /// opt-outs, which must be recorded even if the row is rejected.
     fn customer(
         &self,
         row: &Row,
@@ -214,7 +215,8 @@ impl<'a> Converter<'a> {
             .ok()
             .filter(|_| row.error.is_none() && !field.is_empty(row.cell(field.index)));
         let mut opt_outs = opt_outs::of(row, verdict, &self.addresses, key.is_some(), true);
-        // The cells of a damaged row may have shifted, and a "no" from another column must not unsubscribe anyone.
+        // The cells of a damaged row may have shifted, and a "no" from another column must not
+        // unsubscribe anyone.
         let is_certain =
             !row.is_shifted || verdict.refusals(Channel::Email).any(|r| r.has_reason());
         opt_outs.retain(|opt_out| is_certain && !opt_out.only_if_new);
@@ -226,7 +228,8 @@ impl<'a> Converter<'a> {
         })
     }
 
-    /// The column that identifies a row. Like a signal import, a customer import falls back on the next identifier.
+    /// The column that identifies a row. Like a signal import, a customer import falls back on the
+    /// next identifier.
     fn key(&self, row: &Row) -> &Field<'a> {
         let filled = self
             .fields
@@ -239,8 +242,9 @@ impl<'a> Converter<'a> {
     /// The column that keeps this person from being enrolled. It counts even if it is not imported.
     fn opt_out(&self, verdict: &Verdict) -> Option<usize> {
         let ListOptions { channels, purpose, .. } = self.file.options;
-        // An email opt-out normally prevents enrolment. The exception is a phone-only journey for someone who consents to
-        // phone messages, provided that this enrolment does not record the opt-out, which would block every channel.
+        // An email opt-out normally prevents enrolment. The exception is a phone-only journey for
+        // someone who consents to phone messages, provided that this enrolment does not record the
+        // opt-out, which would block every channel.
         let by_email = channels.email || !verdict.consents_to(Channel::Phone);
         let email = verdict.refusals(Channel::Email).find(|refusal| {
             by_email
@@ -353,8 +357,8 @@ impl Field<'_> {
 
     /// Converts a cell to JSON. Returns `None` for a placeholder date such as `0000-00-00`.
     fn json(&self, cell: &str) -> Result<Option<String>, String> {
-        // Enrolment stores a timestamp rather than a date if the cell has a time of day, or if the column is signal data
-        // with an explicit date order and time zone.
+        // Enrolment stores a timestamp rather than a date if the cell has a time of day, or if the
+        // column is signal data with an explicit date order and time zone.
         let is_timed_data = self.column.role() == ColumnRole::Data
             && self.column.format() != ColumnFormat::Date
             && self.mapping.zone.is_some();
@@ -421,7 +425,8 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
                      digits or underscores"
                 ));
             }
-            // Identifiers and attributes share the `customer` namespace, while signal data has its own.
+            // Identifiers and attributes share the `customer` namespace, while signal data has its
+            // own.
             role if !names.insert((role == ColumnRole::Data, name)) => {
                 return Err(format!("two columns are both imported as {name:?}"));
             }

@@ -6,7 +6,8 @@ use crate::table::list::Row;
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::ImportedOptOut;
 
-/// `addresses` are the columns with the person's own addresses, and `has_key` is whether the row identifies a customer.
+/// `addresses` are the columns with the person's own addresses, and `has_key` is whether the row
+/// identifies a customer.
 pub(super) fn of(
     row: &Row,
     verdict: &Verdict,
@@ -40,8 +41,9 @@ pub(super) fn of(
         if has_key && !refusal.is_email_bounce() {
             add(String::new(), refusal, Channel::Email);
         }
-        // Suppressing the address also protects a person who is known under another key. For accepted rows, only explicit
-        // opt-outs are suppressed: most of a shop's customers simply never subscribed, and would swamp the list.
+        // Suppressing the address also protects a person who is known under another key. For
+        // accepted rows, only explicit opt-outs are suppressed: most of a shop's customers simply
+        // never subscribed, and would swamp the list.
         if refusal.is_explicit() || is_rejected {
             for address in cells(Channel::Email).filter_map(email_address) {
                 add(address.to_owned(), refusal, Channel::Email);

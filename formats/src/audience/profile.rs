@@ -1,4 +1,5 @@
-//! Summarises a column's values in constant memory, so that its format can be chosen from the whole file.
+//! Summarises a column's values in constant memory, so that its format can be chosen from the whole
+//! file.
 
 use super::members::boolean;
 use super::{email_address, sample};
@@ -9,7 +10,8 @@ use crate::whole_numbers::whole_number;
 
 /// The number of sample values shown for each column.
 const SAMPLES: usize = 3;
-/// The number of leading values that decide whether a column mostly holds addresses, numbers or dates.
+/// The number of leading values that decide whether a column mostly holds addresses, numbers or
+/// dates.
 const FIRST: usize = 100;
 /// Longer runs of digits are more likely to be codes than amounts.
 const NUMBER_DIGITS: usize = 9;
@@ -25,7 +27,8 @@ pub(super) struct Profile {
     /// Whether decimals follow a comma, according to the first value that shows it.
     pub decimal_comma: Option<bool>,
     pub orders: Orders,
-    /// The number of leading values examined, excluding placeholders such as `n/a`. The next three fields count among these.
+    /// The number of leading values examined, excluding placeholders such as `n/a`. The next three
+    /// fields count among these.
     first: usize,
     addresses: usize,
     numbers: usize,
@@ -54,7 +57,8 @@ impl Profile {
         if self.whole.is_none() && cell.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
             self.whole = whole_number(cell).map(|whole| (sample(cell), whole));
         }
-        // Short values alone do not prove a boolean column: "NO" may be Norway, and "N" a compass point.
+        // Short values alone do not prove a boolean column: "NO" may be Norway, and "N" a compass
+        // point.
         self.has_long_flag |= cell.len() > 2;
         self.has_non_flag = self.has_non_flag || boolean(cell).is_none();
         self.orders.see(cell, line);

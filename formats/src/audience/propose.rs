@@ -18,14 +18,16 @@ const SYNONYMS: [(&str, &[&str]); 4] = [
     ("last_name", &["lastname", "surname", "familyname", "lname"]),
     ("phone", &["phonenumber", "telephone"]),
 ];
-/// Columns that are not proposed as attributes, because they say the same for everyone who is enrolled.
+/// Columns that are not proposed as attributes, because they say the same for everyone who is
+/// enrolled.
 #[rustfmt::skip]
 const UNUSED_FLAGS: [&str; 17] = [
     "unsubscribed", "unsubscribe", "optout", "optedout", "emailoptout", "hasoptedoutofemail", "donotemail", "donotcontact",
     "unsubscribedfromallemail", "subscribed", "optin", "optedin", "emailoptin", "consent", "marketingconsent",
     "acceptsmarketing", "acceptsemailmarketing",
 ];
-/// The number of attribute slots that an import leaves free, so that signals can still add attributes.
+/// The number of attribute slots that an import leaves free, so that signals can still add
+/// attributes.
 const SPARE_ATTRIBUTES: usize = 16;
 
 /// The most attributes that are proposed.
@@ -109,7 +111,8 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
     columns
 }
 
-/// The column headed "Email", or else the only one that mostly holds addresses. Between several, the user must choose.
+/// The column headed "Email", or else the only one that mostly holds addresses. Between several,
+/// the user must choose.
 fn email_column(file: &AudienceFile, headings: &[String]) -> Option<usize> {
     let named = EMAIL_COLUMNS.into_iter().find_map(|name| {
         let has_address = |index: &usize| file.profiles[*index].has_at_sign;
@@ -124,8 +127,8 @@ fn email_column(file: &AudienceFile, headings: &[String]) -> Option<usize> {
 
 fn format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> ColumnFormat {
     let profile = &file.profiles[column];
-    // Check for dates before `known_kind`. Dates are stored as text, so a date attribute from an earlier import has the kind
-    // `text`.
+    // Check for dates before `known_kind`. Dates are stored as text, so a date attribute from an
+    // earlier import has the kind `text`.
     if file.is_import()
         && profile.is_mostly_dates()
         && !(known_kind == "number" && profile.is_mostly_numbers())
@@ -148,7 +151,8 @@ fn format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> C
     }
 }
 
-/// Warns of a column that is imported as text although it looks like numbers or dates, which conditions cannot compare.
+/// Warns of a column that is imported as text although it looks like numbers or dates, which
+/// conditions cannot compare.
 pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String> {
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
@@ -165,7 +169,8 @@ pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String>
     })
 }
 
-/// Warns of a column whose heading promises dates, but whose values are something else, such as a spreadsheet's serial numbers.
+/// Warns of a column whose heading promises dates, but whose values are something else, such as a
+/// spreadsheet's serial numbers.
 pub(super) fn date_warning(file: &AudienceFile, column: usize) -> Option<String> {
     let heading = file.table.heading(column);
     let profile = &file.profiles[column];
@@ -190,7 +195,8 @@ pub(crate) fn snake_case(heading: &str) -> String {
         spaced.push(c);
         after_lowercase = c.is_lowercase();
     }
-    // Accents are dropped only where that leaves a name that expressions can write without brackets.
+    // Accents are dropped only where that leaves a name that expressions can write without
+    // brackets.
     let text = Some(fold(&spaced))
         .filter(|folded| folded.is_ascii())
         .unwrap_or_else(|| spaced.to_lowercase());

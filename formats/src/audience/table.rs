@@ -13,16 +13,20 @@ use bytes::Bytes;
 /// Limits on an upload's decoded text and rows.
 const UPLOAD_TEXT_BYTES: u64 = 16 << 20;
 const UPLOAD_ROWS: usize = 100_000;
-/// The maximum number of cells in an upload, including the empty ones that short rows and JSON records omit.
+/// The maximum number of cells in an upload, including the empty ones that short rows and JSON
+/// records omit.
 const UPLOAD_CELLS: usize = 16 << 20;
-/// The maximum number of rows in a local file. Duplicate detection needs about 35 bytes of memory per identifier.
+/// The maximum number of rows in a local file. Duplicate detection needs about 35 bytes of memory
+/// per identifier.
 const ROWS: usize = 10_000_000;
 pub(super) const COLUMNS: usize = 1_000;
 /// The most sheets or archived files that are opened.
 const PARTS: usize = 16;
-/// Headings are truncated to this many characters. The limit is generous because a form's consent question can be long.
+/// Headings are truncated to this many characters. The limit is generous because a form's consent
+/// question can be long.
 const HEADING_LENGTH: usize = 300;
-/// The heading of the extra column that holds the subscription status from a Mailchimp export's file name.
+/// The heading of the extra column that holds the subscription status from a Mailchimp export's
+/// file name.
 const FILE_STATUS: &str = "List status";
 
 pub(super) struct Table {
@@ -30,7 +34,8 @@ pub(super) struct Table {
     pub headings: Vec<String>,
     pub separator: u8,
     pub is_workbook: bool,
-    /// Whether to remove the apostrophe that Shopify and Mailchimp put before IDs, postcodes and negative numbers.
+    /// Whether to remove the apostrophe that Shopify and Mailchimp put before IDs, postcodes and
+    /// negative numbers.
     pub strips_apostrophes: bool,
     parts: Vec<Part>,
     notes: Notes,
@@ -63,7 +68,8 @@ pub(super) fn upload(bytes: Bytes) -> Input {
     input
 }
 
-/// Mailchimp exports a file for each status. Only its name tells subscribers from people who never subscribed.
+/// Mailchimp exports a file for each status. Only its name tells subscribers from people who never
+/// subscribed.
 fn status_in(path: &str) -> Option<&'static str> {
     let name = path.rsplit(['/', '\\']).next()?.to_lowercase().replace('-', "");
     let (status, rest) = name.split_once('_')?;
@@ -116,7 +122,8 @@ impl Table {
         })
     }
 
-    /// Opens a list of people. If a workbook's first sheet has no people and exactly one other sheet does, reads that sheet.
+    /// Opens a list of people. If a workbook's first sheet has no people and exactly one other
+    /// sheet does, reads that sheet.
     pub fn of_people(input: Input) -> Result<Table, String> {
         let has_people = |input: &Input| {
             let rows = input.open(score).into_iter().flat_map(|list| list.rows.take(PREAMBLE));
@@ -131,7 +138,8 @@ impl Table {
         }
         let others = sheets.iter().take(PARTS).skip(1);
         let found = Vec::from_iter(others.filter(|sheet| has_people(&input.part(sheet))).cloned());
-        // Keep the first sheet if it has an ID column: it may list people by a number that `has_people` does not recognise.
+        // Keep the first sheet if it has an ID column: it may list people by a number that
+        // `has_people` does not recognise.
         let first = Table::open(input.clone(), |_| false);
         let is_id = |heading: &String| is_code(&snake_case(heading));
         let has_ids = first.as_ref().is_ok_and(|table| table.headings.iter().any(is_id));
@@ -206,7 +214,8 @@ impl Table {
         Ok(self)
     }
 
-    /// Passes each row of data to `take`, with the number of its part. An error from `take` ends the reading.
+    /// Passes each row of data to `take`, with the number of its part. An error from `take` ends
+    /// the reading.
     pub fn each_row(
         &self,
         mut take: impl FnMut(usize, Row) -> Result<(), String>,

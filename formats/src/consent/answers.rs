@@ -27,7 +27,8 @@ const ANSWERS: usize = 1_000;
 #[derive(Clone, Debug, Default)]
 pub struct ConsentAnswers {
     columns: Vec<(String, (Kind, Option<Channel>))>,
-    /// By `column:value`. Either part can contain a colon, so they are split only once the columns are known.
+    /// By `column:value`. Either part can contain a colon, so they are split only once the columns
+    /// are known.
     values: Vec<(String, Word)>,
 }
 

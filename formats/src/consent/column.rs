@@ -6,7 +6,8 @@ use super::{Channel, ConsentAnswers, FileKind};
 use crate::values::{fold, shortened};
 use sojourn_proto::v1::SuppressionReason::{self, Manual, Unsubscribed};
 
-/// The maximum number of distinct sample values kept per [`Word`], and their maximum length in characters.
+/// The maximum number of distinct sample values kept per [`Word`], and their maximum length in
+/// characters.
 const SAMPLES: usize = 20;
 const SAMPLE_LENGTH: usize = 200;
 /// The maximum number of unrecognised values quoted in a question to the user.
@@ -121,8 +122,8 @@ impl Column {
         self.samples.iter().find(|sample| sample.text == text)
     }
 
-    /// Whether classifying this value can be skipped because it would reveal nothing new. Most columns hold IDs, names,
-    /// amounts or times, for which a few samples are enough.
+    /// Whether classifying this value can be skipped because it would reveal nothing new. Most
+    /// columns hold IDs, names, amounts or times, for which a few samples are enough.
     fn is_routine(&self, text: &str) -> bool {
         if self.reading.is_some() || self.is_answered || self.samples.len() < SAMPLES {
             return false;
@@ -163,7 +164,8 @@ impl Column {
         match self.kind {
             Kind::Unrelated => None,
             Kind::Event => self.is_answered.then_some(Kind::Event),
-            // Ignore an entirely blank column, because exports include fields that nobody has ever used.
+            // Ignore an entirely blank column, because exports include fields that nobody has ever
+            // used.
             Kind::OptIn | Kind::Unclear if !self.is_filled() && !self.is_answered => None,
             Kind::Topic if is_flag => Some(Kind::OptIn),
             Kind::ChannelName if is_flag && !has_other_values => Some(Kind::OptIn),
@@ -200,8 +202,8 @@ impl Column {
             || (has_failures
                 && is_status
                 && (is_list || (self.has_subscriber_states() && !has_other_values)));
-        // "Bounced" alone could describe a payment. Alongside "active", "subscribed" or "complained", it describes an
-        // address.
+        // "Bounced" alone could describe a payment. Alongside "active", "subscribed" or
+        // "complained", it describes an address.
         let has_failed_addresses = is_list
             && has_failures
             && self.has(&[Word::Active, Word::Subscribed, Word::Complained]);
@@ -214,7 +216,8 @@ impl Column {
         {
             return None;
         }
-        // Among tags or lead statuses, "unsubscribed" keeps a person out of an audience and the rest is irrelevant.
+        // Among tags or lead statuses, "unsubscribed" keeps a person out of an audience and the
+        // rest is irrelevant.
         let is_labels = self.file == FileKind::Audience
             && self.kind != Kind::Status
             && !is_about_messages
@@ -226,8 +229,8 @@ impl Column {
         self.samples.iter().any(|sample| fold(&sample.text).contains(stem))
     }
 
-    /// Whether the values are subscriber statuses, such as "active" and "bounced", rather than a voucher's "valid" and
-    /// "invalid" or a comment's "ok" and "spam".
+    /// Whether the values are subscriber statuses, such as "active" and "bounced", rather than a
+    /// voucher's "valid" and "invalid" or a comment's "ok" and "spam".
     fn has_subscriber_states(&self) -> bool {
         let has = |stem| self.has_text(stem);
         match self.channel {
@@ -273,7 +276,8 @@ impl Column {
             (Kind::Labels, _) | (Kind::OptOut(_), Word::Blank | Word::No) => NoRefusal,
             (Kind::OptOut(reason), Word::Yes | Word::Date) => Flagged(reason),
             (Kind::OptOut(_), _) => return None,
-            // A blank opt-in means nothing in an event log, where most rows leave most columns blank.
+            // A blank opt-in means nothing in an event log, where most rows leave most columns
+            // blank.
             (Kind::OptIn, Word::Blank) if self.file != FileKind::Events => Unanswered,
             (_, Word::Blank) => Nothing,
             (Kind::Unclear, _) => return None,

@@ -1,4 +1,5 @@
-//! Works out from the words of a heading what a column says about consent, or which address it holds.
+//! Works out from the words of a heading what a column says about consent, or which address it
+//! holds.
 
 use super::{Channel, FileKind};
 use crate::audience::snake_case;
@@ -24,9 +25,11 @@ pub(super) enum Kind {
     OptOutDetail(SuppressionReason),
     /// About consent, but it is unclear whether yes means opted in or opted out.
     Unclear,
-    /// Might be about consent, such as `Email notifications`. Treated as `Unclear` if it holds only yes and no.
+    /// Might be about consent, such as `Email notifications`. Treated as `Unclear` if it holds only
+    /// yes and no.
     Possible,
-    /// Indirect evidence, such as the date of consent. It matters only if no other column covers email consent.
+    /// Indirect evidence, such as the date of consent. It matters only if no other column covers
+    /// email consent.
     Secondary,
     /// An opt-in if it holds yes or no, such as `Newsletter`.
     Topic,
@@ -90,7 +93,8 @@ enum Term {
     Unknown,
 }
 
-/// Terms in lower case, without accents or spaces. Those that start with `*` also match inside a longer word.
+/// Terms in lower case, without accents or spaces. Those that start with `*` also match inside a
+/// longer word.
 #[rustfmt::skip]
 const VOCABULARY: &[(Term, &str)] = &[
     (Term::Unsubscribe, "unsub unsubs unsubbed unsubscribe unsubscribed unsubscribes *unsubscri suppress suppressed suppression \
@@ -268,8 +272,8 @@ impl Terms {
         }
     }
 
-    /// Classifies a heading about bounces or complaints. In an event log it must also mention email, because those words
-    /// usually mean something else there.
+    /// Classifies a heading about bounces or complaints. In an event log it must also mention
+    /// email, because those words usually mean something else there.
     fn undeliverable(&self, file: FileKind) -> Option<Kind> {
         use Term::*;
         let is_about_mail = self.any(&[Email]) || file != FileKind::Events;
@@ -285,7 +289,8 @@ impl Terms {
         }
     }
 
-    /// Classifies a heading that only implies consent or refusal, such as "Do not email" or "Accepts marketing".
+    /// Classifies a heading that only implies consent or refusal, such as "Do not email" or
+    /// "Accepts marketing".
     fn implied(&self, file: FileKind) -> Option<Kind> {
         use Term::*;
         if self.any(&[Law]) && !self.any(&[Time, Unknown]) {
@@ -372,13 +377,15 @@ fn compound(word: &str) -> Option<Vec<Term>> {
             let rest = from[end].as_ref()?;
             let part = word.get(start..end)?;
             let term = *TERMS.get(part)?;
-            // Only these filler words may be part of a compound. Others can be negating prefixes, like "des" in "désabonné".
+            // Only these filler words may be part of a compound. Others can be negating prefixes,
+            // like "des" in "désabonné".
             let is_joined = term != Term::Filler
                 || ["is", "has", "of", "to", "from", "all", "bulk", "flag"].contains(&part);
             is_joined.then(|| [&[term], &rest[..]].concat())
         });
     }
-    // Require a term about consent or messages, or ordinary words would be split too: "noon" into "no" and "on".
+    // Require a term about consent or messages, or ordinary words would be split too: "noon" into
+    // "no" and "on".
     let is_telling = |term: &Term| {
         use Term::*;
         matches!(
@@ -436,7 +443,8 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
         ("contactpermission" | "contactpermissions" | "contactallowed", FileKind::Events) => {
             Some(Kind::Topic)
         }
-        // These plurals usually head a count in campaign statistics, rather than one person's opt-out.
+        // These plurals usually head a count in campaign statistics, rather than one person's
+        // opt-out.
         ("unsubscribes" | "unsubs" | "optouts", FileKind::Events) => Some(Kind::Possible),
         (name, _) if name.contains("contactdelivery") => Some(Kind::Plain),
         // These usually describe an order, a message or a support case.
@@ -465,7 +473,8 @@ pub(crate) fn suggests_consent(heading: &str) -> bool {
     )
 }
 
-/// The channel of a column that holds the person's own address, unlike `Owner Email` or `Company Phone`.
+/// The channel of a column that holds the person's own address, unlike `Owner Email` or
+/// `Company Phone`.
 pub(crate) fn address_channel(heading: &str) -> Option<Channel> {
     use Term::*;
     let mut terms = Terms::of(

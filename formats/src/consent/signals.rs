@@ -1,7 +1,8 @@
 //! Turns the consent columns of imported signals into opt-outs and suppression entries.
 //!
-//! A row that refuses messages gets the attribute `unsubscribed`. That alone is not enough: the row may be a duplicate,
-//! may fail, or may come after a row that sends a message. Each such customer therefore also gets a signal of their own.
+//! A row that refuses messages gets the attribute `unsubscribed`. That alone is not enough: the row
+//! may be a duplicate, may fail, or may come after a row that sends a message. Each such customer
+//! therefore also gets a signal of their own.
 
 use super::column::Column;
 use super::heading::Kind;
@@ -20,12 +21,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The type of the signal that records a customer's opt-out.
 const OPTED_OUT: &str = "import.opted_out";
-/// Beyond this many fields, which JSON records can have, only those whose names suggest consent are read.
+/// Beyond this many fields, which JSON records can have, only those whose names suggest consent are
+/// read.
 const FIELDS: usize = 2_000;
 /// The most opt-outs that a server holds in memory for one upload.
 const UPLOAD_OPT_OUTS: usize = 500_000;
 
-/// The consent found in the files of one signal import. See [`ReadSettings::read_consent`]. Clones share their state.
+/// The consent found in the files of one signal import. See [`ReadSettings::read_consent`]. Clones
+/// share their state.
 #[derive(Clone, Debug)]
 pub struct SignalConsent(Arc<Mutex<State>>);
 
@@ -81,8 +84,8 @@ pub(crate) struct FileConsent {
 pub(crate) enum Mark {
     Unchanged,
     OptedOut,
-    /// The mapping sets `unsubscribed` from a cell that means no. The value is replaced with `false`, because the server may
-    /// not recognise the cell's wording.
+    /// The mapping sets `unsubscribed` from a cell that means no. The value is replaced with
+    /// `false`, because the server may not recognise the cell's wording.
     NotOptedOut,
 }
 
@@ -96,7 +99,8 @@ impl SignalConsent {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads the regular files among `files` in advance. Other input is checked row by row, as it is read.
+    /// Reads the regular files among `files` in advance. Other input is checked row by row, as it
+    /// is read.
     pub(crate) fn survey(
         &self,
         settings: &ReadSettings,
@@ -126,7 +130,8 @@ impl SignalConsent {
             self.state().files[file].pass = pass;
             settings.without_ids = pass == Pass::Observe;
             let mut reader = open(&settings)?;
-            // Stop silently at a read error. The import itself stops at the same place, and reports it.
+            // Stop silently at a read error. The import itself stops at the same place, and reports
+            // it.
             while reader.has_columns() && matches!(reader.next_row(), Ok(Some(_))) {
                 let (opt_outs, suppressions) = self.pending();
                 if settings.max_bytes.is_some() && opt_outs + suppressions > UPLOAD_OPT_OUTS {
@@ -177,12 +182,14 @@ impl SignalConsent {
         state.files.iter().flat_map(|file| file.reader.columns()).collect()
     }
 
-    /// Notes that every file was read to its end, and that the server has answered for every opt-out.
+    /// Notes that every file was read to its end, and that the server has answered for every
+    /// opt-out.
     pub fn mark_recorded(&self) {
         self.state().is_recorded = true;
     }
 
-    /// Whether stopping the import now can lose opt-outs. Even with none pending, some may be unread or unacknowledged.
+    /// Whether stopping the import now can lose opt-outs. Even with none pending, some may be
+    /// unread or unacknowledged.
     pub fn may_be_unrecorded(&self) -> bool {
         let state = self.state();
         !state.is_recorded && state.files.iter().any(File::has_consent)
@@ -214,7 +221,8 @@ impl SignalConsent {
         signals.collect()
     }
 
-    /// Removes and returns up to `most` entries for the suppression list: SMS opt-outs, bounces and complaints.
+    /// Removes and returns up to `most` entries for the suppression list: SMS opt-outs, bounces and
+    /// complaints.
     pub fn take_suppressions(&self, most: usize) -> Vec<Suppression> {
         let mut state = self.state();
         let taken = std::iter::from_fn(|| state.suppressions.pop_first()).take(most);
@@ -237,7 +245,8 @@ impl FileConsent {
         (file.pass != Pass::Mark || file.has_consent()).then_some(own)
     }
 
-    /// Reads a row's named cells. `subject` gives its identifiers, ID, source and time, as far as they can be read.
+    /// Reads a row's named cells. `subject` gives its identifiers, ID, source and time, as far as
+    /// they can be read.
     ///
     /// # Errors
     /// A stream has a value that is not understood.
@@ -300,7 +309,8 @@ impl File {
         self.reader.columns.iter().any(|column| column.reading.is_some())
     }
 
-    /// Puts a row's cells in the order of the reader's columns, and observes them if this pass does that.
+    /// Puts a row's cells in the order of the reader's columns, and observes them if this pass does
+    /// that.
     fn arrange<'a>(
         &mut self,
         mapping: &Mapping,

@@ -38,9 +38,11 @@ pub(super) enum Word {
     Manual,
     /// The status of an order, a payment or a paid subscription.
     Commercial,
-    /// A commercial status in an event log, but some mailing lists use it for people who have unsubscribed.
+    /// A commercial status in an event log, but some mailing lists use it for people who have
+    /// unsubscribed.
     Cancelled,
-    /// A spreadsheet's error or uncalculated formula. It is not understood, but says nothing about the column's subject.
+    /// A spreadsheet's error or uncalculated formula. It is not understood, but says nothing about
+    /// the column's subject.
     Unavailable,
     Unknown,
 }
@@ -98,7 +100,8 @@ impl Word {
             _ if is_unavailable(text) => return Word::Unavailable,
             _ => {}
         }
-        // Matching ignores punctuation, so rule out values such as `=TRUE`, `/unsubscribe` and `yes?` first.
+        // Matching ignores punctuation, so rule out values such as `=TRUE`, `/unsubscribe` and
+        // `yes?` first.
         if text.len() > VALUE_BYTES || text.starts_with(['#', '=', '/', '!']) || text.ends_with('?')
         {
             return Word::Unknown;
@@ -169,8 +172,8 @@ fn is_date(text: &str) -> bool {
     (digits >= DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
 }
 
-/// Parses the time in a cell. If the order of day and month is ambiguous, returns the later time, so that older consent
-/// cannot override an opt-out.
+/// Parses the time in a cell. If the order of day and month is ambiguous, returns the later time,
+/// so that older consent cannot override an opt-out.
 pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
     let readings = [DateOrder::Day, DateOrder::Month].map(|order| {
         let mapping =

@@ -6,7 +6,8 @@ use crate::number_columns::{Candidate, NumberColumns, choose};
 use crate::order_items::{OrderItems, order_column};
 use sojourn_sdk::Signal;
 
-/// The column of order numbers, unless the mapping has an ID or uses that column for something else.
+/// The column of order numbers, unless the mapping has an ID or uses that column for something
+/// else.
 pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
     let is_free =
         |n| columns.id.is_none() && !columns.customer.contains(&n) && columns.kind != Some(n);
@@ -27,7 +28,8 @@ impl CsvRows {
         self.orders.as_ref().map(|(_, orders)| orders)
     }
 
-    /// Finds the data columns that hold numbers, by reading to the end of the table or to the first read error.
+    /// Finds the data columns that hold numbers, by reading to the end of the table or to the first
+    /// read error.
     pub fn find_numbers(&mut self, text_columns: &[String]) -> NumberColumns {
         let is_text = |field: &&Field| {
             let is_declined = text_columns.contains(&self.columns.names[field.column]);

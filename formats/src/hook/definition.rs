@@ -48,8 +48,8 @@ const KEYS: [&str; 21] = [
     "answer",
 ];
 const METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
-/// The media types allowed in a custom response. Given the headers that the server adds, browsers run none of them as a page
-/// on the console's origin.
+/// The media types allowed in a custom response. Given the headers that the server adds, browsers
+/// run none of them as a page on the console's origin.
 const REPLY_TYPES: [&str; 4] = ["text/plain", "application/json", "text/xml", "application/xml"];
 
 /// Alternative expressions, tried in order until one yields a value.
@@ -81,7 +81,8 @@ pub(super) struct Suppress {
 
 #[derive(Debug)]
 pub(super) enum Data {
-    /// The data is the first value that these expressions yield, or the whole event if there are no expressions.
+    /// The data is the first value that these expressions yield, or the whole event if there are no
+    /// expressions.
     Whole(Choice),
     Fields(Vec<(String, Choice)>),
 }
@@ -384,8 +385,8 @@ impl<'a> Entry<'a> {
         })
     }
 
-    /// `extra` is a name that is in scope here in addition to those of the request. [`ITEM`] stands for the levels of
-    /// `each` that have been declared.
+    /// `extra` is a name that is in scope here in addition to those of the request. [`ITEM`] stands
+    /// for the levels of `each` that have been declared.
     pub(super) fn expression(&self, extra: Option<&str>) -> Result<Expression, String> {
         let parsed = self.parsed;
         parsed.expressions.set(parsed.expressions.get() + 1);

@@ -46,8 +46,8 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
     Ok(levels)
 }
 
-/// A callback that receives each event and a [`Reader`] for it. If a nested list is missing or cannot be evaluated, it
-/// receives the reason and the parent value instead.
+/// A callback that receives each event and a [`Reader`] for it. If a nested list is missing or
+/// cannot be evaluated, it receives the reason and the parent value instead.
 pub(super) type Visit<'v> =
     dyn FnMut(Result<&Reader<'_>, Skip>, &Value) -> Result<(), Unreadable> + 'v;
 
@@ -65,8 +65,8 @@ pub(super) fn walk(
     }
 }
 
-/// Visits the events below `depth`. `counts` totals the elements at each level, so that the limit also bounds the work spent
-/// on outer elements that contain no events.
+/// Visits the events below `depth`. `counts` totals the elements at each level, so that the limit
+/// also bounds the work spent on outer elements that contain no events.
 fn descend(
     levels: &[Level],
     depth: usize,
@@ -98,7 +98,8 @@ fn descend(
     if counts[depth] > EVENTS {
         return Err(too_many_events());
     }
-    // A single element at the outermost level is usually the whole decoded body, so it gets the larger, per-request budget.
+    // A single element at the outermost level is usually the whole decoded body, so it gets the
+    // larger, per-request budget.
     let budget = if depth + 1 < levels.len() && depth == 0 && list.len() == 1 {
         REQUEST_BUDGET
     } else {

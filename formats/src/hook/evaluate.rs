@@ -14,7 +14,8 @@ use sojourn_journey::limits::SIGNAL_DATA_BYTES;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// The maximum number of quotes, brackets and separators in a body. Once parsed, each can take a hundred bytes of memory.
+/// The maximum number of quotes, brackets and separators in a body. Once parsed, each can take a
+/// hundred bytes of memory.
 const STRUCTURE_BYTES: usize = 1 << 20;
 /// The budget of an expression about the whole request, which may copy the body several times.
 pub(super) const REQUEST_BUDGET: Base = Base::with_cost(1_000_000);
@@ -164,7 +165,8 @@ impl Definition {
     pub fn handshake(&self, scope: &Scope) -> Option<Reply> {
         let handshake = self.handshake.as_ref()?;
         let reader = scope.reader(REQUEST_BUDGET, None);
-        // An error means that this is not a handshake: the condition may fail to evaluate on an ordinary event's body.
+        // An error means that this is not a handshake: the condition may fail to evaluate on an
+        // ordinary event's body.
         if reader.holds("handshake.when", &handshake.when) != Ok(true) {
             return None;
         }
@@ -176,7 +178,8 @@ impl Definition {
         })
     }
 
-    /// Maps the events of a request to the hook `name`. `request_id` identifies those that have no ID of their own.
+    /// Maps the events of a request to the hook `name`. `request_id` identifies those that have no
+    /// ID of their own.
     ///
     /// # Errors
     /// The request exceeds a limit.
@@ -196,21 +199,24 @@ impl Definition {
             let selected = self.select(reader);
             let undecided = budget.take_exceeded();
             let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
-            // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs from being read.
+            // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs
+            // from being read.
             let signal = reader.within(&signal_budget);
             let id = items.fallback_id(request_id);
             let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
             let mut opt_outs =
                 if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
-            // A list of rules also applies to events that `where` ignores. A single rule does not, because existing
-            // documents rely on `where` to restrict it, for example to signed fields.
+            // A list of rules also applies to events that `where` ignores. A single rule does not,
+            // because existing documents rely on `where` to restrict it, for example to signed
+            // fields.
             for rule in self.suppress.iter().filter(|_| self.has_rule_list || !is_ignored) {
                 match self.apply(rule, reader, &signal, event.as_mut().ok()) {
                     Ok(opt_out) => opt_outs.extend(opt_out),
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
                 }
             }
-            // If `where` exceeded a limit, the opt-outs that depend on it can be neither recorded nor ruled out.
+            // If `where` exceeded a limit, the opt-outs that depend on it can be neither recorded
+            // nor ruled out.
             let count = opt_outs.len();
             opt_outs.retain(|one| undecided.is_none() || (self.has_rule_list && !one.is_in_signal));
             let undecided = undecided.filter(|_| opt_outs.len() < count);
@@ -219,7 +225,8 @@ impl Definition {
                 None => items.push(event, opt_outs, &item.to_json()),
             }
         })?;
-        // With only one event, search the whole body for message IDs, because the item itself may be just a recipient.
+        // With only one event, search the whole body for message IDs, because the item itself may
+        // be just a recipient.
         if let [only] = items.items.as_mut_slice() {
             for opt_out in &mut only.opt_outs {
                 opt_out.find_message_ids(&body.to_json());
@@ -305,7 +312,8 @@ impl Definition {
         })
     }
 
-    /// An incomplete ID could be shared by different events, so one missing part means that there is no ID.
+    /// An incomplete ID could be shared by different events, so one missing part means that there
+    /// is no ID.
     fn id(&self, reader: &Reader<'_>, kind: &str) -> Result<Option<String>, String> {
         let mut parts = vec![kind.to_owned()];
         for part in &self.id {
@@ -393,8 +401,8 @@ impl Definition {
         OptOut::in_signal(self.readable_identifiers(reader), time)
     }
 
-    /// Adds the consent that a rule reports. The rule must supply the time of consent, because a new event may merely repeat
-    /// consent that predates an opt-out.
+    /// Adds the consent that a rule reports. The rule must supply the time of consent, because a
+    /// new event may merely repeat consent that predates an opt-out.
     fn add_consent(&self, rule: &Suppress, reader: &Reader<'_>, event: &mut Event) {
         let address = reader.text("suppress.address", &rule.address);
         let (Ok(Some(address)), Ok(Some(time))) = (address, self.time(reader, &rule.time)) else {
@@ -408,8 +416,9 @@ impl Definition {
         });
     }
 
-    /// Applies a `suppress` rule. An unreadable time or note is omitted rather than failing the opt-out. The note is
-    /// optional, so it is evaluated with `signal` and does not use up the budget for opt-outs.
+    /// Applies a `suppress` rule. An unreadable time or note is omitted rather than failing the
+    /// opt-out. The note is optional, so it is evaluated with `signal` and does not use up the
+    /// budget for opt-outs.
     fn apply(
         &self,
         rule: &Suppress,

@@ -6,12 +6,14 @@ use serde_json::{Map, Value, json};
 
 /// The maximum number of fields in a form.
 const FIELDS: usize = 10_000;
-/// The maximum nesting depth of a field name such as `a[b][c]`. A deeper name is used as a flat key.
+/// The maximum nesting depth of a field name such as `a[b][c]`. A deeper name is used as a flat
+/// key.
 const DEPTH: usize = 8;
 /// The maximum length of a multipart boundary (RFC 2046, 5.1.1).
 const BOUNDARY_BYTES: usize = 70;
 
-/// Names and values, in the order of the request. A value is a string, or an object that describes a file.
+/// Names and values, in the order of the request. A value is a string, or an object that describes
+/// a file.
 pub(super) type Fields = Vec<(String, Value)>;
 
 fn push(fields: &mut Fields, name: String, value: Value) -> Result<(), Unreadable> {
@@ -142,7 +144,8 @@ fn keys(name: &str) -> Option<Vec<&str>> {
     (keys.len() <= DEPTH && keys.iter().all(|key| !key.is_empty())).then_some(keys)
 }
 
-/// Inserts `value` under nested keys. Returns it as the error if a parent key already holds something other than an object.
+/// Inserts `value` under nested keys. Returns it as the error if a parent key already holds
+/// something other than an object.
 fn insert(
     map: &mut Map<String, Value>,
     keys: &[&str],

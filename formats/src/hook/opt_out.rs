@@ -1,5 +1,5 @@
-//! The opt-outs, complaints and bounces in a request. They are read separately from its signals, so that they survive
-//! whatever stops a signal.
+//! The opt-outs, complaints and bounces in a request. They are read separately from its signals, so
+//! that they survive whatever stops a signal.
 
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::data::signal::Signal;
@@ -23,7 +23,8 @@ pub enum Reason {
     HardBounce,
     /// They reported a message as spam.
     Complaint,
-    /// They had their data deleted in the other application. This is an opt-out that must store no personal data.
+    /// They had their data deleted in the other application. This is an opt-out that must store no
+    /// personal data.
     Deleted,
 }
 
@@ -66,7 +67,8 @@ pub struct OptOut {
     pub is_in_signal: bool,
     /// A value that stays the same when the event is redelivered. The server sets it.
     pub fingerprint: u64,
-    /// Whether to skip searching for the address, because another event supplied it. The server sets it.
+    /// Whether to skip searching for the address, because another event supplied it. The server
+    /// sets it.
     pub skips_search: bool,
     /// Whether a retry has only the search for the address left to do. The server sets it.
     pub awaits_search: bool,
@@ -83,7 +85,8 @@ impl OptOut {
         })
     }
 
-    /// Looks for `Message-ID`s anywhere in a text, because each provider has its own field for them.
+    /// Looks for `Message-ID`s anywhere in a text, because each provider has its own field for
+    /// them.
     pub(super) fn find_message_ids(&mut self, text: &str) {
         self.has_message_id |= has_message_id(text);
         let ids = text
@@ -99,15 +102,16 @@ impl OptOut {
         }
     }
 
-    /// The total length of the identifier values, address and note, which counts towards the request's size limit.
+    /// The total length of the identifier values, address and note, which counts towards the
+    /// request's size limit.
     pub fn bytes(&self) -> usize {
         let identifiers: usize = self.identifiers.iter().map(|i| i.value.len()).sum();
         identifiers + self.address.as_ref().map_or(0, String::len) + self.note.len()
     }
 }
 
-/// Whether JSON has a field or header such as `message-id` or `smtp-id`, even in a string of more JSON. The value must
-/// have an `@`, because providers use the same names for IDs of their own.
+/// Whether JSON has a field or header such as `message-id` or `smtp-id`, even in a string of more
+/// JSON. The value must have an `@`, because providers use the same names for IDs of their own.
 fn has_message_id(json: &str) -> bool {
     let texts = json
         .split('"')

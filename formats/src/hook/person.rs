@@ -1,4 +1,5 @@
-//! A hook document's `person`, which follows someone whose ID or address changes in the sending application.
+//! A hook document's `person`, which follows someone whose ID or address changes in the sending
+//! application.
 
 use super::definition::{Choice, Definition, Entry, ITEM};
 use super::evaluate::{into_list, scalar};
@@ -98,7 +99,8 @@ fn usable(name: &str, value: &str) -> Option<Identifier> {
 }
 
 impl Definition {
-    /// The text of the parts of `person` that decide which customers are merged, if the document has it.
+    /// The text of the parts of `person` that decide which customers are merged, if the document
+    /// has it.
     pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 2])> {
         let rule = self.person.as_ref()?;
         let parts = [&rule.same[..], &rule.duplicates[..]];

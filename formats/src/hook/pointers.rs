@@ -94,7 +94,8 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
     OptOut::in_signal(identifiers.collect(), time(hook, body, &hook.time_at).ok())
 }
 
-/// Whether the hook reads its customer from a list's first element (`/0/…`) although the second element has one too.
+/// Whether the hook reads its customer from a list's first element (`/0/…`) although the second
+/// element has one too.
 fn has_more_events(hook: &v1::Hook, list: &RawValue) -> bool {
     hook.customer
         .iter()

@@ -1,4 +1,5 @@
-//! Shows the signals that a sample request would produce. The server and the offline `hook try` share this.
+//! Shows the signals that a sample request would produce. The server and the offline `hook try`
+//! share this.
 
 use super::{Definition, Item, Items, Link, Request, Scope, Skip, Unreadable};
 use sojourn_proto::v1;
@@ -60,7 +61,8 @@ pub fn check_unaddressed(
     Ok(signal)
 }
 
-/// Describes an event. `check` returns its signal as it would be sent, or the reason that it would be refused.
+/// Describes an event. `check` returns its signal as it would be sent, or the reason that it would
+/// be refused.
 pub fn event(
     item: Item,
     check: impl FnOnce(v1::Signal) -> Result<v1::Signal, String>,

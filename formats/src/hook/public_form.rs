@@ -1,4 +1,5 @@
-//! Maps a submission of a public form. Anyone can send one, so its signal has one identifier and no attributes.
+//! Maps a submission of a public form. Anyone can send one, so its signal has one identifier and no
+//! attributes.
 
 use super::evaluate::{into_list, parse};
 use super::{Event, Items, Request, Unreadable};

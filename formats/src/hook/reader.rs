@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 /// The number of evaluation steps that each [`Budget`] allows.
 const TOTAL_COST: u64 = 100_000_000;
 
-/// An evaluation budget shared by all events of a request. Signals and opt-outs have separate budgets, so that expensive
-/// signals cannot prevent opt-outs from being read.
+/// An evaluation budget shared by all events of a request. Signals and opt-outs have separate
+/// budgets, so that expensive signals cannot prevent opt-outs from being read.
 pub(super) struct Budget {
     batch: Batch,
     exceeded: RefCell<Option<String>>,
@@ -31,7 +31,8 @@ impl Budget {
 pub(super) struct Reader<'a> {
     pub base: Base,
     pub bindings: Vec<(&'a str, &'a Value)>,
-    /// Set once the request is verified. Until then, expressions have the same limit on list size as in a journey.
+    /// Set once the request is verified. Until then, expressions have the same limit on list size
+    /// as in a journey.
     pub budget: Option<&'a Budget>,
 }
 

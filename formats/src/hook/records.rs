@@ -1,4 +1,5 @@
-//! A hook document's `link` and `about`, which route an event to the customer of the record that it concerns.
+//! A hook document's `link` and `about`, which route an event to the customer of the record that it
+//! concerns.
 
 use super::definition::{Choice, Entry, ITEM};
 use super::evaluate::signal_type;
@@ -122,7 +123,8 @@ impl Name {
         if id.len() > ID_BYTES {
             return Err(format!("{key}: expected at most {ID_BYTES} bytes"));
         }
-        // Some applications write these for a reference that is not set, and everyone would then share one record.
+        // Some applications write these for a reference that is not set, and everyone would then
+        // share one record.
         let is_unset = ["0", "null", "none", "undefined", "false"]
             .iter()
             .any(|word| word.eq_ignore_ascii_case(&id));

@@ -40,7 +40,8 @@ pub fn decompress(encoding: &str, body: &[u8], limit: usize) -> Result<Vec<u8>, 
     match encoding.trim().to_ascii_lowercase().as_str() {
         _ if body.is_empty() => {}
         "" | "identity" => plain.extend_from_slice(body),
-        // Some senders put a character set here, and some proxies decompress the body but keep the header.
+        // Some senders put a character set here, and some proxies decompress the body but keep the
+        // header.
         _ if looks_like_json(body) => plain.extend_from_slice(body),
         "gzip" | "x-gzip" => {
             let mut reader = flate2::read::MultiGzDecoder::new(body).take(limit as u64 + 1);
@@ -68,12 +69,14 @@ impl Request {
         self.headers.get(name).map_or("", String::as_str)
     }
 
-    /// Whether the request only checks that the URL works. A query counts as content if the hook accepts the method.
+    /// Whether the request only checks that the URL works. A query counts as content if the hook
+    /// accepts the method.
     pub fn is_probe(&self, accepts_method: bool) -> bool {
         self.body.is_empty() && (self.query.is_empty() || !accepts_method)
     }
 
-    /// Removes the headers, query fields and path segments that contain one of these signatures or secrets.
+    /// Removes the headers, query fields and path segments that contain one of these signatures or
+    /// secrets.
     pub fn remove_credentials(&mut self, given: &[String]) {
         let has_secret = |text: &str| {
             let spaced = text.replace('+', " ");

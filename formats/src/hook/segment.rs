@@ -44,8 +44,8 @@ pub fn type_prefix(hook: &v1::Hook) -> String {
     }
 }
 
-/// Whether the identifier can join an anonymous visitor to a person but never two people: it is shared, and weaker than
-/// every identifier that is not.
+/// Whether the identifier can join an anonymous visitor to a person but never two people: it is
+/// shared, and weaker than every identifier that is not.
 pub fn links_only_visitors(identity: &Settings, name: &str) -> bool {
     identity
         .names
@@ -101,8 +101,8 @@ impl<'a> Envelope<'a> {
         self.batch.is_some()
     }
 
-    /// Maps the calls. `call` is the type that the URL names, or `None` for a batch. `request_id` identifies calls that
-    /// have no `messageId`.
+    /// Maps the calls. `call` is the type that the URL names, or `None` for a batch. `request_id`
+    /// identifies calls that have no `messageId`.
     ///
     /// # Errors
     /// A batch has no list of calls, or exceeds a limit.
@@ -190,7 +190,8 @@ fn take_object(fields: &mut Object, name: &str) -> Result<Object, Skip> {
     }
 }
 
-/// Spaces become underscores. A name that would lose other characters gets a hash, so that `Pro` and `Pro+` stay apart.
+/// Spaces become underscores. A name that would lose other characters gets a hash, so that `Pro`
+/// and `Pro+` stay apart.
 fn event_type(prefix: &str, name: &str) -> String {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     let words =
@@ -212,7 +213,8 @@ struct Mapper<'a> {
     sent_at: Option<Time>,
 }
 
-/// The user's traits in a call's context, where RudderStack's libraries and Segment's mobile ones put them.
+/// The user's traits in a call's context, where RudderStack's libraries and Segment's mobile ones
+/// put them.
 fn context_traits(fields: &Object) -> Option<&Object> {
     fields.get("context")?.get("traits")?.as_object()
 }
@@ -299,8 +301,8 @@ impl Mapper<'_> {
         event.signal.id = names::signal_id(text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
-        // Copy the batch's context only after validation. Invalid calls do not count it towards the request's size limit, so
-        // copying it for them would be unbounded work.
+        // Copy the batch's context only after validation. Invalid calls do not count it towards the
+        // request's size limit, so copying it for them would be unbounded work.
         if !data.contains_key("context") {
             for (name, value) in &self.context {
                 if !context.contains_key(name) {
@@ -329,8 +331,8 @@ impl Mapper<'_> {
             _ => text(fields, "anonymousId")?,
         };
         let identity = self.source.identity;
-        // A browser key is public, so anyone can send any pair of IDs. Merging two people would give one the other's address
-        // and opt-out.
+        // A browser key is public, so anyone can send any pair of IDs. Merging two people would
+        // give one the other's address and opt-out.
         if self.key.browser
             && user.is_some()
             && anonymous.is_some()
@@ -408,8 +410,8 @@ impl Mapper<'_> {
         let Some(time) = time else {
             return Ok(None);
         };
-        // Correct clock skew only for browsers. Servers have accurate clocks, and may resend an old `sentAt` when they
-        // retry.
+        // Correct clock skew only for browsers. Servers have accurate clocks, and may resend an old
+        // `sentAt` when they retry.
         let skew = self.sent_at.filter(|_| self.key.browser).map(|sent| self.source.now - sent.0);
         let skew = skew.filter(|skew| skew.abs() > SKEW).unwrap_or(0);
         Ok(Some(time.saturating_add(skew)))

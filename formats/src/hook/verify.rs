@@ -7,7 +7,8 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::expr::Expression;
 
-/// How far a signed time may be from the server's clock unless the document says otherwise, in microseconds.
+/// How far a signed time may be from the server's clock unless the document says otherwise, in
+/// microseconds.
 const TOLERANCE: i64 = 300_000_000;
 /// The maximum number of signatures checked in one request.
 const SIGNATURES: usize = 8;
@@ -87,7 +88,8 @@ pub struct Proof {
 pub struct Topic {
     /// Its ARN.
     pub arn: String,
-    /// The base URL of its region's service, which has the signing certificates and confirms subscriptions.
+    /// The base URL of its region's service, which has the signing certificates and confirms
+    /// subscriptions.
     pub service: String,
 }
 
@@ -103,8 +105,8 @@ impl Topic {
             "aws-cn" => "amazonaws.com.cn",
             _ => return None,
         };
-        // The region becomes part of a trusted host name, so check its form. Otherwise the host could be someone's S3
-        // bucket, such as sns.s3-us-west-2.amazonaws.com.
+        // The region becomes part of a trusted host name, so check its form. Otherwise the host
+        // could be someone's S3 bucket, such as sns.s3-us-west-2.amazonaws.com.
         let (area, number) = region.rsplit_once('-')?;
         let is_region = area.contains('-')
             && area.chars().all(|c| c.is_ascii_lowercase() || c == '-')
@@ -127,7 +129,8 @@ impl Verify {
         matches!(self.by, Algorithm::Equals | Algorithm::Basic)
     }
 
-    /// The cluster feature that the algorithm needs, if it was added after hook documents were introduced.
+    /// The cluster feature that the algorithm needs, if it was added after hook documents were
+    /// introduced.
     pub fn feature(&self) -> Option<Feature> {
         use Algorithm::{Ecdsa, Equals, HmacSha1, HmacSha256, Jwt};
         let is_original = matches!(self.by, HmacSha256 | HmacSha1 | Ecdsa | Jwt | Equals);
@@ -227,7 +230,8 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
     })
 }
 
-/// The topics are required, because Amazon signs the messages of all its customers with the same key.
+/// The topics are required, because Amazon signs the messages of all its customers with the same
+/// key.
 fn topics(entry: &Entry<'_>) -> Result<Vec<Topic>, String> {
     let service = entry.optional("service", Entry::text)?.filter(|url| !url.is_empty());
     let listed = entry.required("topic")?;

@@ -19,8 +19,8 @@ pub(super) enum Fields {
 pub(super) struct Field {
     /// The name as written in the mapping, including any type suffix.
     name: String,
-    /// The name split from its type suffix. It is tried second, because an attribute could literally be called
-    /// `amount:number`.
+    /// The name split from its type suffix. It is tried second, because an attribute could
+    /// literally be called `amount:number`.
     bare: Option<(String, Form)>,
     /// The type to use if `name` matches exactly; `None` keeps the type that the file declares.
     form: Option<Form>,

@@ -1,4 +1,5 @@
-//! Reads an OCEL log's objects in a first pass, because they can come after the events that refer to them.
+//! Reads an OCEL log's objects in a first pass, because they can come after the events that refer
+//! to them.
 
 use crate::OpenError;
 use crate::open::{self, Opened};
@@ -7,8 +8,8 @@ use encoding_rs::UTF_8;
 use sojourn_paths::read::Objects;
 use std::io::{self, BufReader, Seek as _};
 
-/// Reads a log's objects, and returns them with the log rewound to its start. If the log cannot be reopened,
-/// it is copied to a temporary file.
+/// Reads a log's objects, and returns them with the log rewound to its start. If the log cannot be
+/// reopened, it is copied to a temporary file.
 pub fn objects(
     mut opened: Opened,
     reopen: Option<&dyn Fn() -> io::Result<Opened>>,

@@ -1,4 +1,5 @@
-//! Finds values in a JSON record by a path such as `context.page.url`, or by a JSON pointer such as `/context/page/url`.
+//! Finds values in a JSON record by a path such as `context.page.url`, or by a JSON pointer such as
+//! `/context/page/url`.
 
 use serde_json::{Map, Value};
 
@@ -64,7 +65,8 @@ fn unescape(token: &str) -> String {
     token.replace("~1", "/").replace("~0", "~")
 }
 
-/// Finds a value, and adds the keys that lead to it, as the record spells them, to `keys`. A key may contain dots.
+/// Finds a value, and adds the keys that lead to it, as the record spells them, to `keys`. A key
+/// may contain dots.
 fn locate<'a>(value: &'a Value, path: &str, keys: &mut Vec<&'a str>) -> Option<&'a Value> {
     if let Some((key, found)) = child(value, path) {
         keys.push(key);
@@ -106,7 +108,8 @@ fn child<'a>(value: &'a Value, name: &str) -> Option<(&'a str, &'a Value)> {
     }
 }
 
-/// Looks a name up in a list of pairs, such as Google Analytics' `[{"key": "page", "value": {"string_value": "/"}}]`.
+/// Looks a name up in a list of pairs, such as Google Analytics'
+/// `[{"key": "page", "value": {"string_value": "/"}}]`.
 fn parameter<'a>(pairs: &'a [Value], name: &str) -> Option<&'a Value> {
     let pair = pairs.iter().find(|pair| pair["key"] == name || pair["name"] == name)?;
     let value = pair.get("value")?;

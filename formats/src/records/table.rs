@@ -7,7 +7,8 @@ use std::collections::HashMap;
 
 /// The most distinct fields in a file.
 const FIELDS: usize = 1_000;
-/// An object with a longer path stays JSON, because each of its fields would get a copy of that path.
+/// An object with a longer path stays JSON, because each of its fields would get a copy of that
+/// path.
 const PATH_BYTES: usize = 2_000;
 
 /// Whether a text starts like a JSON object, or an array of them.
@@ -36,7 +37,8 @@ pub(crate) fn fields(record: &Value) -> Vec<(String, String)> {
     all
 }
 
-/// Yields each record's line and cells. Columns are numbered in the order in which their fields first appear.
+/// Yields each record's line and cells. Columns are numbered in the order in which their fields
+/// first appear.
 pub(crate) struct JsonTable {
     records: Records,
     columns: HashMap<String, usize>,

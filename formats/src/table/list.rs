@@ -1,4 +1,5 @@
-//! Lists of people or addresses. They are read more than once, come without a mapping, and may be JSON records.
+//! Lists of people or addresses. They are read more than once, come without a mapping, and may be
+//! JSON records.
 
 use super::{Preamble, Rows};
 use crate::cells;
@@ -35,7 +36,8 @@ impl Row {
                 error.get_or_insert_with(|| why.to_owned());
                 String::from_utf8_lossy(cell.trim_ascii())
             });
-            // Exports put an apostrophe before a phone number to keep it from being read as a formula.
+            // Exports put an apostrophe before a phone number to keep it from being read as a
+            // formula.
             match text.strip_prefix('\'').filter(|rest| rest.starts_with('+')) {
                 Some(number) => number.to_owned(),
                 None if text.contains('\r') => text.replace("\r\n", "\n").replace('\r', "\n"),
@@ -55,7 +57,8 @@ impl Row {
     }
 }
 
-/// A file that can be read repeatedly. It is held open, so replacing the file at its path has no effect.
+/// A file that can be read repeatedly. It is held open, so replacing the file at its path has no
+/// effect.
 #[derive(Clone)]
 pub(crate) struct Input {
     source: Source,
@@ -138,7 +141,8 @@ impl Input {
         Ok(List { rows, notes, contents })
     }
 
-    /// Rewrites advice about command-line flags that the user may not have, as when uploading a list.
+    /// Rewrites advice about command-line flags that the user may not have, as when uploading a
+    /// list.
     pub fn advice(&self, message: &str) -> String {
         let message = message.replace(
             "if characters look wrong, specify its encoding with --encoding",

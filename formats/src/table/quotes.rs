@@ -1,5 +1,5 @@
-//! Detects unclosed quotes while a CSV file is read. The `csv` crate would treat all following rows as one value, so
-//! this module stops reading before the affected row.
+//! Detects unclosed quotes while a CSV file is read. The `csv` crate would treat all following rows
+//! as one value, so this module stops reading before the affected row.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -28,7 +28,8 @@ pub(super) struct Quotes<R> {
     /// The separators in the current row.
     separators: u32,
     wrong: Option<String>,
-    /// The starting line of each row passed through. The `csv` crate's own line numbers are too low after empty lines.
+    /// The starting line of each row passed through. The `csv` crate's own line numbers are too low
+    /// after empty lines.
     pub row_lines: VecDeque<u64>,
 }
 
@@ -100,7 +101,8 @@ impl<R: Read> Quotes<R> {
                     self.line
                 ));
             }
-            // Text after a closing quote is an error only if the value spans lines, because it may then have swallowed rows.
+            // Text after a closing quote is an error only if the value spans lines, because it may
+            // then have swallowed rows.
             (RowState::Closed | RowState::Blank, _) if self.opened < self.line => {
                 let closed = format!("is closed on line {}, in the middle of a value", self.line);
                 return Some(self.open(&closed));

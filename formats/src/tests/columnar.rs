@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 const INTERVAL: &str = "required fixed_len_byte_array(12) x (INTERVAL);";
 
-/// A file with one row, in which every leaf of `columns` is 14 months, 2 days and an hour and 1.5 seconds.
+/// A file with one row, in which every leaf of `columns` is 14 months, 2 days and an hour and 1.5
+/// seconds.
 fn file(columns: &str) -> Vec<u8> {
     let schema = format!("message m {{ required binary user (STRING); {columns} }}");
     let schema = Arc::new(parse_message_type(&schema).unwrap());

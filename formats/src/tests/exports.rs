@@ -1,4 +1,5 @@
-//! Exports from shops and data frames: amounts, rows per item, and IDs that have become floating point.
+//! Exports from shops and data frames: amounts, rows per item, and IDs that have become floating
+//! point.
 
 use crate::{
     AudienceFile, ColumnHints, LogUpload, Mapping, ReadSettings, Reader, Spool, TypeNames,

@@ -1,4 +1,5 @@
-//! Tests on event logs as other tools write them, and on public data sets stored outside the repository.
+//! Tests on event logs as other tools write them, and on public data sets stored outside the
+//! repository.
 
 #[path = "../../../chaos-tests/src/skip.rs"]
 mod skip;
@@ -150,7 +151,8 @@ fn events_of_a_log_have_ids_of_their_content() {
     assert_ne!(ids(&log("2", &["A"]))[0], found[0]);
 }
 
-/// Finds a public event log under `SOJOURN_SHARED`, or else next to the checkout. Reports a skipped test if it is missing.
+/// Finds a public event log under `SOJOURN_SHARED`, or else next to the checkout. Reports a skipped
+/// test if it is missing.
 fn public(name: &str) -> Option<std::path::PathBuf> {
     let named = std::env::var_os("SOJOURN_SHARED").map(std::path::PathBuf::from);
     let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");

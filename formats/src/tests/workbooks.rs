@@ -5,8 +5,8 @@ use crate::{AddressList, AudienceFile, ColumnHints};
 use rust_xlsxwriter::{Format, Formula, Workbook};
 use std::io::{Cursor, Read as _, Write as _};
 
-/// A workbook of rows separated by `/`. A cell such as `=5` is a formula with that result, and `=` one without any.
-/// Each merged range has its first row and column, and its last.
+/// A workbook of rows separated by `/`. A cell such as `=5` is a formula with that result, and `=`
+/// one without any. Each merged range has its first row and column, and its last.
 fn workbook(table: &str, merged: &[(u32, u16, u32, u16)]) -> Vec<u8> {
     let mut workbook = Workbook::new();
     let sheet = workbook.add_worksheet();

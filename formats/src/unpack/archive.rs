@@ -14,7 +14,8 @@ use zip::ZipArchive;
 pub(super) type Archive = ZipArchive<Metered>;
 
 const WHAT: &str = "ZIP archive";
-/// Advice for an archive with several files. `Input::advice` replaces it for uploads, which have no such flag.
+/// Advice for an archive with several files. `Input::advice` replaces it for uploads, which have no
+/// such flag.
 pub(crate) const CHOOSE_ENTRY: &str = "choose one with --entry";
 /// The most files in an archive.
 const ENTRIES: usize = 100_000;
@@ -104,8 +105,9 @@ pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
     Ok((archive, names))
 }
 
-/// ZIP stores each file's modification time in both its local header and the central directory. Some programs write
-/// different times, which the `zip` crate rejects. Returns byte patches that make the local headers match.
+/// ZIP stores each file's modification time in both its local header and the central directory.
+/// Some programs write different times, which the `zip` crate rejects. Returns byte patches that
+/// make the local headers match.
 fn aligned_times(archive: &Archive, source: &Source) -> BTreeMap<u64, u8> {
     const LOCAL_OFFSET: u64 = 10;
     const INDEX_OFFSET: u64 = 12;
@@ -126,7 +128,8 @@ fn is_workbook(names: &[String]) -> bool {
     named(names, "xl/workbook.xml").is_some()
 }
 
-/// The files with a known extension or, if there are none, all files. Folders and hidden files are left out.
+/// The files with a known extension or, if there are none, all files. Folders and hidden files are
+/// left out.
 fn data_files(names: &[String]) -> Vec<String> {
     let is_visible = |name: &&String| {
         let file = name.rsplit('/').next().unwrap_or_default();
@@ -141,7 +144,8 @@ fn data_files(names: &[String]) -> Vec<String> {
     files
 }
 
-/// The entries to read, one after the other. `wanted` is cleared if it names one; otherwise it may still name a sheet.
+/// The entries to read, one after the other. `wanted` is cleared if it names one; otherwise it may
+/// still name a sheet.
 fn choose(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<String>> {
     if let Some(name) = wanted.as_deref().and_then(|wanted| named(names, wanted)) {
         *wanted = None;

@@ -15,7 +15,8 @@ thread_local! {
 )]
 pub struct ReadTimeout;
 
-/// The deadline in effect when a file was opened. Decoders keep a copy, because their threads cannot see [`CURRENT`].
+/// The deadline in effect when a file was opened. Decoders keep a copy, because their threads
+/// cannot see [`CURRENT`].
 #[derive(Clone, Copy)]
 pub(crate) struct Deadline(Option<Instant>);
 
@@ -44,7 +45,8 @@ impl Drop for Restore {
 /// Runs `read`. Every file that it opens on this thread stops being readable at `until`.
 ///
 /// # Errors
-/// The deadline has passed. The result is then discarded, because it may describe only part of the file.
+/// The deadline has passed. The result is then discarded, because it may describe only part of the
+/// file.
 pub fn read_until<T>(until: Instant, read: impl FnOnce() -> T) -> Result<T, ReadTimeout> {
     let _restore = Restore(CURRENT.replace(Deadline(Some(until))));
     let result = read();

@@ -1,5 +1,5 @@
-//! Copies the value of a merged range into the cells that it covers. Only the ranges that cross the current row are
-//! expanded, so a range costs no more than the rows that are written.
+//! Copies the value of a merged range into the cells that it covers. Only the ranges that cross the
+//! current row are expanded, so a range costs no more than the rows that are written.
 
 use super::workbook::{ROW_BYTES, cell_name, row_too_long};
 use crate::notes::Notes;
@@ -13,7 +13,8 @@ pub(super) struct MergedCells {
     pending: Vec<Dimensions>,
     /// By column, the last row and the text of the range that covers it.
     current: BTreeMap<usize, (u32, Rc<str>)>,
-    /// Whether each column has had text in a row with several values. Until then, a merged cell is a title or a heading.
+    /// Whether each column has had text in a row with several values. Until then, a merged cell is
+    /// a title or a heading.
     has_heading: Vec<bool>,
     notes: Notes,
 }
@@ -50,11 +51,12 @@ impl MergedCells {
         Ok(())
     }
 
-    /// Activates the ranges that start in this row. `spreads` is false for a value that is alone in its row, which is a
-    /// subheading and must not be copied across columns.
+    /// Activates the ranges that start in this row. `spreads` is false for a value that is alone in
+    /// its row, which is a subheading and must not be copied across columns.
     fn start_ranges(&mut self, number: u32, row: &[String], spreads: bool) {
         let has_heading = |column: &usize| self.has_heading.get(*column) == Some(&true);
-        // Ranges overlap only in a damaged file. Skipping those keeps the work in proportion to the row's width.
+        // Ranges overlap only in a damaged file. Skipping those keeps the work in proportion to the
+        // row's width.
         let mut next_free = 0;
         while let Some(Dimensions { start, end }) = self.pending.pop_if(|r| r.start.0 <= number) {
             let first = start.1 as usize;

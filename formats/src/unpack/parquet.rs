@@ -1,5 +1,5 @@
-//! Converts a Parquet file to CSV, holding one page of each column in memory. The fields of a struct become columns such
-//! as `device.category`, and lists and maps become JSON.
+//! Converts a Parquet file to CSV, holding one page of each column in memory. The fields of a
+//! struct become columns such as `device.category`, and lists and maps become JSON.
 
 mod checked;
 mod readable;
@@ -28,8 +28,8 @@ const WHAT: &str = "Parquet file";
 /// The row numbers that pandas adds, which differ from one export to the next.
 const PANDAS_INDEX: &str = "__index_level_0__";
 
-/// Sets `forms` to the type of each column before the header is returned. `max_bytes` bounds the memory for an
-/// upload.
+/// Sets `forms` to the type of each column before the header is returned. `max_bytes` bounds the
+/// memory for an upload.
 pub(super) fn open(
     source: Source,
     forms: Arc<OnceLock<Vec<Form>>>,
@@ -62,7 +62,8 @@ fn convert(
         file = SerializedFileReader::new_with_options(checked()?, options.build())
             .map_err(|e| damaged(WHAT, e))?;
     }
-    // The library builds a whole list before returning its row, and a tiny file can describe a huge one.
+    // The library builds a whole list before returning its row, and a tiny file can describe a huge
+    // one.
     if let Some(list) = leaves.iter().find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0) {
         let name = list.path().parts().first().map_or("", String::as_str);
         let text = format!(
@@ -168,7 +169,8 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
     let text = match (field, logical) {
         (Field::Null, _) => None,
         (Field::Str(text), _) => Some(text.clone()),
-        // Whole numbers this large have lost digits. In scientific notation, they are refused as identifiers.
+        // Whole numbers this large have lost digits. In scientific notation, they are refused as
+        // identifiers.
         (Field::Double(value), _) if value.is_finite() && value.abs() >= LOSSY_DOUBLE => {
             Some(format!("{value:E}").replace('E', "E+"))
         }

@@ -1,5 +1,5 @@
-//! Runs a decoder on a thread of its own and reads its output as a stream. The libraries' readers borrow from their
-//! archives, and some panic on damaged files; a thread contains both problems.
+//! Runs a decoder on a thread of its own and reads its output as a stream. The libraries' readers
+//! borrow from their archives, and some panic on damaged files; a thread contains both problems.
 
 use super::{BUFFER, damaged};
 use std::io::{self, BufWriter, Cursor, Read, Write};
@@ -7,7 +7,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The number of chunks that the decoder may queue ahead of the reader.
 const CHUNKS: usize = 2;
-/// The decoder thread's stack size. It is large because nested Parquet schemas are read recursively.
+/// The decoder thread's stack size. It is large because nested Parquet schemas are read
+/// recursively.
 const STACK_BYTES: usize = 64 << 20;
 
 enum Message {
@@ -24,7 +25,8 @@ pub(super) struct Pipe {
 
 struct Sender(SyncSender<Message>);
 
-/// Starts `decode`, which stops at its next write once the pipe is dropped. `what` names the kind of file in errors.
+/// Starts `decode`, which stops at its next write once the pipe is dropped. `what` names the kind
+/// of file in errors.
 pub(super) fn spawn(
     what: &'static str,
     decode: impl FnOnce(&mut dyn Write) -> io::Result<()> + Send + 'static,

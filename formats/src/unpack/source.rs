@@ -19,7 +19,8 @@ pub(crate) struct Source {
     /// Counts the bytes read, for progress bars.
     read: Arc<AtomicU64>,
     deadline: Deadline,
-    /// Replacement bytes by file offset, applied to every read. They repair inconsistent ZIP headers.
+    /// Replacement bytes by file offset, applied to every read. They repair inconsistent ZIP
+    /// headers.
     pub(super) patches: Arc<OnceLock<BTreeMap<u64, u8>>>,
 }
 

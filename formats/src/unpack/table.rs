@@ -10,7 +10,8 @@ pub(super) fn write_row(out: &mut dyn Write, cells: &[String], width: usize) -> 
             out.write_all(b",")?;
         }
         let cell = cells.get(column).map_or("", |cell| cell.trim());
-        // Quote cells that contain any candidate separator, so that separator detection can only choose the comma.
+        // Quote cells that contain any candidate separator, so that separator detection can only
+        // choose the comma.
         let is_special = |byte: u8| SEPARATORS.contains(&byte) || b"\"\r\n".contains(&byte);
         if cell.bytes().any(is_special) {
             write!(out, "\"{}\"", cell.replace('"', "\"\""))?;

@@ -1,4 +1,5 @@
-//! Converts a sheet of an Excel workbook to CSV, cell by cell. Only the workbook's strings and styles are held in memory.
+//! Converts a sheet of an Excel workbook to CSV, cell by cell. Only the workbook's strings and
+//! styles are held in memory.
 
 use super::merged::MergedCells;
 use super::workbook_limits::Survey;
@@ -169,8 +170,8 @@ impl Sheet {
         Ok(MergedCells::new(ranges, self.notes.clone()))
     }
 
-    /// Finds the columns whose formula results are all a placeholder 0. XlsxWriter saves 0 for a formula that it was given
-    /// no result for, and marks the workbook for recalculation.
+    /// Finds the columns whose formula results are all a placeholder 0. XlsxWriter saves 0 for a
+    /// formula that it was given no result for, and marks the workbook for recalculation.
     fn uncalculated_columns(&mut self) -> io::Result<BTreeSet<u32>> {
         let mut zeros = BTreeSet::new();
         let mut results = BTreeSet::new();
@@ -249,8 +250,8 @@ fn text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
     }
 }
 
-/// A number with the 15 significant digits that a spreadsheet keeps. Longer whole numbers have lost digits, so they are
-/// written as in 8.93144E+19, which is refused as an identifier.
+/// A number with the 15 significant digits that a spreadsheet keeps. Longer whole numbers have lost
+/// digits, so they are written as in 8.93144E+19, which is refused as an identifier.
 fn number(value: f64) -> String {
     if value.abs() >= 1e15 {
         return format!("{value:E}").replace('E', "E+");

@@ -1,5 +1,6 @@
-//! Checks a workbook before calamine loads it. A few bytes of XML can become a large value in memory, so this module reads
-//! the same parts with the same parser, and adds up what calamine 0.40 would build from them.
+//! Checks a workbook before calamine loads it. A few bytes of XML can become a large value in
+//! memory, so this module reads the same parts with the same parser, and adds up what calamine 0.40
+//! would build from them.
 
 use super::archive::{self, Archive};
 use super::workbook::WHAT;
@@ -11,14 +12,16 @@ use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _, RandomState};
 use std::io::{self, BufRead as _, BufReader, Read};
 
-/// How many times its size a workbook may expand to, as XML and in memory. Real ones reach about 20.
+/// How many times its size a workbook may expand to, as XML and in memory. Real ones reach
+/// about 20.
 const EXPANSION: u64 = 100;
 /// The most memory for an upload's strings, styles, names and merged ranges.
 const UPLOAD_MEMORY_BYTES: u64 = 192 << 20;
 /// Excel allows 65,490 cell styles, and as many named ones.
 const STYLES: u64 = 250_000;
 const SHEETS: u64 = 10_000;
-/// The most XML in one cell, string, name, tag or comment. A cell in Excel has at most 32,767 characters.
+/// The most XML in one cell, string, name, tag or comment. A cell in Excel has at most 32,767
+/// characters.
 const VALUE_BYTES: u64 = 4 << 20;
 /// The longest name of an element, and the longest tag of a sheet.
 const NAME_BYTES: usize = 1 << 10;
@@ -31,8 +34,8 @@ const RANGE_BYTES: u64 = 64;
 
 thread_local! {
     static KEYS: RandomState = RandomState::new();
-    /// The keyed hash and result of the last workbook that passed the check, cached because an import opens its file several
-    /// times.
+    /// The keyed hash and result of the last workbook that passed the check, cached because an
+    /// import opens its file several times.
     static LAST_PASSED: Cell<Option<(u64, Survey)>> = const { Cell::new(None) };
 }
 
@@ -41,7 +44,8 @@ thread_local! {
 pub(super) struct Survey {
     pub has_merged_cells: bool,
     pub has_formulas: bool,
-    /// Whether the workbook asks to be recalculated when it is opened, as those written by libraries do.
+    /// Whether the workbook asks to be recalculated when it is opened, as those written by
+    /// libraries do.
     pub needs_recalculation: bool,
 }
 
@@ -107,7 +111,8 @@ fn check_size(archive: &mut Archive, limit: &Limit) -> io::Result<()> {
     Ok(())
 }
 
-/// The last part of a path, without the differences in case and white space that calamine may ignore.
+/// The last part of a path, without the differences in case and white space that calamine may
+/// ignore.
 fn file_name(path: &str) -> String {
     let name = path.rsplit(['/', '\\']).next().unwrap_or(path);
     name.to_ascii_lowercase().replace(char::is_whitespace, "")
@@ -125,7 +130,8 @@ struct Estimate {
     read: u64,
     styles: u64,
     sheets: u64,
-    /// Each style gets a copy of its number format and its font's name, and each sheet a copy of its path.
+    /// Each style gets a copy of its number format and its font's name, and each sheet a copy of
+    /// its path.
     longest_format: u64,
     longest_font: u64,
     longest_path: u64,
@@ -159,7 +165,8 @@ impl Estimate {
         let mut checked = 0;
         // The depth of the outermost element whose content is collected into one value.
         let mut value_depth = None;
-        // Whether this part has shared strings or defined names, whose text calamine keeps in memory.
+        // Whether this part has shared strings or defined names, whose text calamine keeps in
+        // memory.
         let mut keeps_text = false;
         loop {
             buffer.clear();
@@ -197,8 +204,9 @@ impl Estimate {
                 Ok(Event::Eof) => return Ok(()),
                 Ok(_) if keeps_text && value_depth.is_some() => self.memory += length,
                 Ok(_) => {}
-                // calamine continues past a mismatched end tag, so the rest of the part would go unchecked. Other syntax
-                // errors stop calamine too, so they are left for it to report.
+                // calamine continues past a mismatched end tag, so the rest of the part would go
+                // unchecked. Other syntax errors stop calamine too, so they are left for it to
+                // report.
                 Err(
                     error @ (Error::Io(_)
                     | Error::IllFormed(IllFormedError::MismatchedEndTag { .. })),

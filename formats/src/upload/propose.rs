@@ -1,4 +1,5 @@
-//! Proposes which columns hold the customer, the activity and the time, from their headings and values.
+//! Proposes which columns hold the customer, the activity and the time, from their headings and
+//! values.
 
 use super::columns::{Column, Layout};
 use crate::audience::snake_case;
@@ -91,7 +92,8 @@ pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
     layout.columns.iter().map(|column| is_stage(column).then(|| stage(column))).collect()
 }
 
-/// Whether the heading names an ID. Such columns are never dates, although ten-digit IDs would parse as Unix times.
+/// Whether the heading names an ID. Such columns are never dates, although ten-digit IDs would
+/// parse as Unix times.
 fn is_identifier(column: &Column) -> bool {
     snake_case(&column.name).rsplit('_').next() == Some("id")
 }

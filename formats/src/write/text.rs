@@ -60,8 +60,9 @@ fn needs_quotes(text: &str) -> bool {
     text.is_empty() || text.trim() != text || text.contains(['"', ',', ';', '\t', '\r', '\n'])
 }
 
-/// Whether text must be escaped to stop a spreadsheet from running it as a formula. Phone numbers, handles and IDs such as
-/// `-Nx4_a` are exempt: they cannot call a function, and must stay intact for joins.
+/// Whether text must be escaped to stop a spreadsheet from running it as a formula. Phone numbers,
+/// handles and IDs such as `-Nx4_a` are exempt: they cannot call a function, and must stay intact
+/// for joins.
 fn is_formula(text: &str) -> bool {
     let text = text.trim_start();
     let is_inert = |c: char| c.is_alphanumeric() || "_-. ".contains(c);

@@ -1,5 +1,5 @@
-//! Excel workbooks. Cells have types, so identifiers stay text and nothing is run as a formula. Rows wait in a temporary
-//! file until the workbook is finished.
+//! Excel workbooks. Cells have types, so identifiers stay text and nothing is run as a formula.
+//! Rows wait in a temporary file until the workbook is finished.
 
 use super::{Cell, Column, ColumnType, time_text};
 use rust_xlsxwriter::{Format, Workbook, XlsxError};

@@ -1,5 +1,6 @@
-//! The summary of a customer's signals: when they last did each thing that a journey [watches](Watchers), which email opens
-//! and clicks have been counted, and which batches have been applied.
+//! The summary of a customer's signals: when they last did each thing that a journey
+//! [watches](Watchers), which email opens and clicks have been counted, and which batches have been
+//! applied.
 
 mod filter;
 mod times;
@@ -15,16 +16,19 @@ use crate::data::time::{Span, Time};
 use crate::limits;
 use std::collections::BTreeMap;
 
-/// The maximum length of [`Activity::batches`]. Replicas must agree on this number, so it must not change.
+/// The maximum length of [`Activity::batches`]. Replicas must agree on this number, so it must not
+/// change.
 pub const BATCH_MARKS: usize = 32;
 /// Shifting an entry of [`Activity::batches`] right by this many bits gives its batch number.
 pub const MARK_SHIFT: u32 = 36;
-/// The maximum size of [`Activity::filtered`]. Replicas must agree on this number, so it must not change.
+/// The maximum size of [`Activity::filtered`]. Replicas must agree on this number, so it must not
+/// change.
 pub const FILTERED_TIMES: usize = 128;
 
 /// Computes a result from a customer's signal history. Signals may be added in any order.
 pub trait Collector {
-    /// The signal types that the collector needs, each with the event time from which it also needs the signals' data.
+    /// The signal types that the collector needs, each with the event time from which it also needs
+    /// the signals' data.
     fn wanted(&self) -> BTreeMap<String, Time>;
 
     /// Whether the collector needs the signals of the records that were merged into this customer.
@@ -33,7 +37,8 @@ pub trait Collector {
     /// Adds a signal. `signal` may be `None` unless [`Collector::wanted`] asks for its data.
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>);
 
-    /// Adds the first or last signal of a type that retention has deleted. The times of those in between are lost.
+    /// Adds the first or last signal of a type that retention has deleted. The times of those in
+    /// between are lost.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
     }
@@ -43,31 +48,35 @@ pub trait Collector {
 pub const NO_DATA: Time = Time(i64::MAX);
 
 impl Customer {
-    /// Whether a record that was merged into this one may have signals of a type. A merge copies the first and last
-    /// time of every signal type, so no other shard needs to be asked.
+    /// Whether a record that was merged into this one may have signals of a type. A merge copies
+    /// the first and last time of every signal type, so no other shard needs to be asked.
     pub fn may_have_merged(&self, kind: &str) -> bool {
         let seen = self.activity.signals.get(kind);
         seen.is_some_and(|seen| self.links.linked.iter().any(|link| seen.first <= link.at))
     }
 }
 
-/// A summary of a customer's signals. Merging is idempotent, so the same type also describes a change to a record.
+/// A summary of a customer's signals. Merging is idempotent, so the same type also describes a
+/// change to a record.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Activity {
-    /// Occurrences by signal type, for the types that journeys watch and all types of merged records.
+    /// Occurrences by signal type, for the types that journeys watch and all types of merged
+    /// records.
     pub signals: BTreeMap<String, Occurrences>,
-    /// Hashes of the opens and clicks already counted, oldest first; at most [`limits::ENGAGEMENTS`].
+    /// Hashes of the opens and clicks already counted, oldest first; at most
+    /// [`limits::ENGAGEMENTS`].
     pub engagements: Vec<u64>,
-    /// An entry (a *mark*) for each batch operation that has been applied to this customer, in ascending order. Only the highest
-    /// [`BATCH_MARKS`] are kept.
+    /// An entry (a *mark*) for each batch operation that has been applied to this customer, in
+    /// ascending order. Only the highest [`BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
-    /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and the instance. Only the
-    /// latest [`FILTERED_TIMES`] are kept.
+    /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and
+    /// the instance. Only the latest [`FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
-    /// The [fingerprint](Watchers::fingerprint) of the signal types and filters for which this summary has been backfilled from
-    /// history, or 0 if it has not been.
+    /// The [fingerprint](Watchers::fingerprint) of the signal types and filters for which this
+    /// summary has been backfilled from history, or 0 if it has not been.
     pub watchers: u64,
-    /// Signal times fetched for a single decision that replays an `idle` timer. They are never stored or merged.
+    /// Signal times fetched for a single decision that replays an `idle` timer. They are never
+    /// stored or merged.
     pub times: ActiveTimes,
 }
 
@@ -132,8 +141,8 @@ impl Activity {
         }
     }
 
-    /// Drops the times of these types, because an unlink has taken some of their signals away. The caller adds the remaining
-    /// signals again, and a new [`Summary`].
+    /// Drops the times of these types, because an unlink has taken some of their signals away. The
+    /// caller adds the remaining signals again, and a new [`Summary`].
     pub fn forget(&mut self, kinds: &[String]) {
         if !kinds.is_empty() {
             self.signals.retain(|kind, _| !kinds.contains(kind));
@@ -142,8 +151,8 @@ impl Activity {
         }
     }
 
-    /// Adds a merged customer's activity. If the two summaries were built for different [`Watchers`], resets the fingerprint so
-    /// that the result is backfilled from history.
+    /// Adds a merged customer's activity. If the two summaries were built for different
+    /// [`Watchers`], resets the fingerprint so that the result is backfilled from history.
     pub(crate) fn absorb(&mut self, other: &Activity) {
         let agree = self.watchers == other.watchers || other.signals.is_empty();
         let watchers = if agree { self.watchers } else { 0 };
@@ -168,8 +177,8 @@ impl Activity {
         self
     }
 
-    /// The latest recorded time of a signal type that is not after `now`. Recorded times can be later than `now` during a history
-    /// import, which sets the clock back.
+    /// The latest recorded time of a signal type that is not after `now`. Recorded times can be
+    /// later than `now` during a history import, which sets the clock back.
     pub fn latest(&self, kind: &str, now: Time) -> Option<Time> {
         let known = self.signals.get(kind)?;
         [known.last, known.first].into_iter().find(|t| *t <= now)

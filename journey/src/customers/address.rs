@@ -1,7 +1,7 @@
 //! A customer's current addresses.
 //!
-//! An address can arrive as an identifier or as an attribute. `customer.email`, `customer.phone` and linked names read the
-//! newest value by event time, whichever way it came.
+//! An address can arrive as an identifier or as an attribute. `customer.email`, `customer.phone`
+//! and linked names read the newest value by event time, whichever way it came.
 
 use crate::customers::customer::Customer;
 use crate::data::placeholder::is_placeholder;
@@ -16,15 +16,17 @@ use std::collections::BTreeMap;
 /// The names that are addresses even if the workspace does not link them.
 pub const ADDRESSES: [&str; 2] = ["email", "phone"];
 
-/// The time given to the customer key, and to identifiers with no recorded arrival, so that any other address counts as newer.
+/// The time given to the customer key, and to identifiers with no recorded arrival, so that any
+/// other address counts as newer.
 const OLDEST: Time = Time(i64::MIN);
 
-/// The timestamp for an address of unknown age, so that any address with a real timestamp takes precedence.
+/// The timestamp for an address of unknown age, so that any address with a real timestamp takes
+/// precedence.
 pub const UNDATED: Time = Time(0);
 
 impl Signal {
-    /// When the customer got the address called `name`, according to the signal's `address_time`. Returns `None` if
-    /// that is not set, or `name` is not one of [`ADDRESSES`].
+    /// When the customer got the address called `name`, according to the signal's `address_time`.
+    /// Returns `None` if that is not set, or `name` is not one of [`ADDRESSES`].
     pub(crate) fn address_time_of(&self, name: &str, occurred: Time) -> Option<Time> {
         let time = self.address_time.filter(|_| ADDRESSES.contains(&name))?;
         Some(time.max(UNDATED).min(occurred))
@@ -45,21 +47,23 @@ impl Customer {
             (Some(edited), Some((value, since))) if edited.occurred < since => Some(text(value)),
             (Some(edited), _) => Some(Cow::Borrowed(&edited.value)),
             (None, Some((value, _))) => Some(text(value)),
-            // There is no usable address. Return a stored placeholder value as it is, so that conditions can test it, but never
-            // an unlinked address, which belongs to someone else.
+            // There is no usable address. Return a stored placeholder value as it is, so that
+            // conditions can test it, but never an unlinked address, which belongs to someone else.
             (None, None) => (self.identifier(name).map(text).or_else(raw))
                 .filter(|value| !self.was_unlinked(name, &value.to_text())),
         }
     }
 
-    /// The customer's current address for a name such as `email`, unless it is a placeholder or has been unlinked.
+    /// The customer's current address for a name such as `email`, unless it is a placeholder or has
+    /// been unlinked.
     pub fn address(&self, name: &str) -> Option<String> {
         let value = self.field(name)?.to_text();
         self.is_usable(name, &value).then_some(value)
     }
 
-    /// The changes to [`crate::linking::Links::latest`] for a signal. An identifier sets the customer's address only if it
-    /// arrives with a higher-ranked identifier, or if the signal has an `address_time`.
+    /// The changes to [`crate::linking::Links::latest`] for a signal. An identifier sets the
+    /// customer's address only if it arrives with a higher-ranked identifier, or if the signal has
+    /// an `address_time`.
     pub fn newest_identifiers(
         &self,
         identity: Option<&Settings>,
@@ -104,8 +108,8 @@ impl Customer {
         match self.links.latest.get(&identifier.name) {
             Some(known) if known.value == identifier.value => known.joined(&arrived(occurred)),
             Some(known) if known.occurred <= occurred => arrived(occurred),
-            // This late signal shows that the customer had another address after the current one was first seen, so the
-            // current one only dates from when it was last seen.
+            // This late signal shows that the customer had another address after the current one
+            // was first seen, so the current one only dates from when it was last seen.
             Some(known) if known.began() < occurred => {
                 Latest { since: Some(known.occurred), ..known.clone() }
             }
@@ -123,8 +127,8 @@ impl Customer {
         }
     }
 
-    /// Decides which addresses are current after `from` has been merged into this record. `target` is the customer whom the
-    /// operator chose to keep, if any, and their addresses win.
+    /// Decides which addresses are current after `from` has been merged into this record. `target`
+    /// is the customer whom the operator chose to keep, if any, and their addresses win.
     pub(crate) fn settle_addresses(
         &mut self,
         from: &Customer,
@@ -132,7 +136,8 @@ impl Customer {
         at: Time,
     ) {
         let Identifier { name, value } = &from.key;
-        // If an edit had replaced the address in the absorbed customer's key, linking that key now must not make it current again.
+        // If an edit had replaced the address in the absorbed customer's key, linking that key now
+        // must not make it current again.
         if from.address(name).is_some_and(|edited| edited != *value) {
             self.links.latest.entry(name.clone()).or_insert(Latest {
                 value: value.clone(),
@@ -166,8 +171,9 @@ impl Customer {
         }
     }
 
-    /// Makes the addresses of `kept` win over those of a duplicate that an application has merged into it. They keep
-    /// their original times, so an address change that is delivered after the merge still takes effect.
+    /// Makes the addresses of `kept` win over those of a duplicate that an application has merged
+    /// into it. They keep their original times, so an address change that is delivered after the
+    /// merge still takes effect.
     pub(crate) fn prefer_addresses(&mut self, kept: &Customer) {
         for name in ADDRESSES {
             let own = kept.address(name);
@@ -188,9 +194,9 @@ impl Customer {
         }
     }
 
-    /// Whether to ignore a new `email` or `phone` attribute because it would replace a real address with a placeholder. A blank
-    /// value is accepted as a deliberate removal, unless the customer would then fall back to a different address among their
-    /// identifiers.
+    /// Whether to ignore a new `email` or `phone` attribute because it would replace a real address
+    /// with a placeholder. A blank value is accepted as a deliberate removal, unless the customer
+    /// would then fall back to a different address among their identifiers.
     pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
         if !ADDRESSES.contains(&name) || !is_placeholder(name, &new.to_text()) {
             return false;

@@ -1,7 +1,7 @@
 //! Moves one customer's runs and executions to another when the two are merged.
 //!
-//! Both customers may have a run 1 of the same journey. An adopted run therefore gets the next free number at its new
-//! customer, and its [`Origin`] preserves its ID and idempotency keys.
+//! Both customers may have a run 1 of the same journey. An adopted run therefore gets the next free
+//! number at its new customer, and its [`Origin`] preserves its ID and idempotency keys.
 
 mod past;
 mod settle;
@@ -38,15 +38,17 @@ pub struct Merge<'a> {
     pub level: u32,
     /// The time of the imported row that causes the merge, if one does.
     pub history: Option<Time>,
-    /// An identifier of the customer whose addresses win, if an operator or an application has chosen one.
+    /// An identifier of the customer whose addresses win, if an operator or an application has
+    /// chosen one.
     pub target: Option<&'a Identifier>,
-    /// The positions of both customers' unsettled runs: the active ones, and those whose actions are waiting or have failed.
+    /// The positions of both customers' unsettled runs: the active ones, and those whose actions
+    /// are waiting or have failed.
     pub positions: &'a [Position],
 }
 
 impl Merge<'_> {
-    /// The moment of the merge's events: the imported row's time, or else the time of linking. The event time of a live
-    /// signal that causes the merge is ignored.
+    /// The moment of the merge's events: the imported row's time, or else the time of linking. The
+    /// event time of a live signal that causes the merge is ignored.
     pub fn moment(&self) -> Moment {
         let Merge { level, history, .. } = *self;
         let at = self.link.at;
@@ -54,8 +56,8 @@ impl Merge<'_> {
         Moment { level, ..moment }
     }
 
-    /// Whether journeys get no notice of the audience changes that the merge causes. `occurred` is the event time of the signal
-    /// behind the merge.
+    /// Whether journeys get no notice of the audience changes that the merge causes. `occurred` is
+    /// the event time of the signal behind the merge.
     pub fn is_quiet(&self, occurred: Option<Time>) -> bool {
         !matches!(&self.link.cause, LinkCause::Signal { kind, .. } if kind != IMPORTED)
             || self.history.is_some()
@@ -63,14 +65,16 @@ impl Merge<'_> {
     }
 }
 
-/// The result of joining two customer records, from which [`settle()`] decides the executions' events.
+/// The result of joining two customer records, from which [`settle()`] decides the executions'
+/// events.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Adoption {
     /// The other customer's executions, with their new run numbers.
     pub executions: Vec<Arc<Execution>>,
     /// The active runs that the merge ends.
     pub superseded: Vec<Superseded>,
-    /// The names of the attributes and early facts that were dropped because the merged record is full.
+    /// The names of the attributes and early facts that were dropped because the merged record is
+    /// full.
     pub left_out: Vec<String>,
     workspace: String,
     /// The goals that either customer has reached, by journey and instance.
@@ -94,7 +98,8 @@ pub struct Superseded {
     pub ends: ExecutionId,
     /// The run of the same journey and instance that survives the merge, if any.
     pub continues: Option<ExecutionId>,
-    /// True if the run lost to `continues`; false if it ends because the other customer has already finished the journey.
+    /// True if the run lost to `continues`; false if it ends because the other customer has already
+    /// finished the journey.
     pub is_rival: bool,
 }
 
@@ -147,8 +152,8 @@ impl Customer {
         self.runs.iter().filter(|run| run.slot() == slot).max_by_key(|run| run.run)
     }
 
-    /// Makes run `id` the latest of its journey and instance by dropping those with higher numbers, and gives it
-    /// `past`, the combined history of both customers.
+    /// Makes run `id` the latest of its journey and instance by dropping those with higher numbers,
+    /// and gives it `past`, the combined history of both customers.
     fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: Past) {
         let key = &self.key;
         let Some(latest) = self.runs.iter_mut().find(|run| Some(run.id(workspace, key)) == id)
@@ -166,14 +171,15 @@ impl Customer {
         last.map_or(0, |run| run.run)
     }
 
-    /// Whether a fact kept for `lookback` can still be used, because no run of its journey and instance has started since it
-    /// arrived.
+    /// Whether a fact kept for `lookback` can still be used, because no run of its journey and
+    /// instance has started since it arrived.
     fn awaits(&self, fact: &EarlyFact) -> bool {
         fact.after == self.last_number(fact)
     }
 }
 
-/// Merges `from` into `into`. `executions` are those of `from` that are active or still have pending or failed actions.
+/// Merges `from` into `into`. `executions` are those of `from` that are active or still have
+/// pending or failed actions.
 pub fn adopt(
     catalog: &dyn Catalog,
     into: &mut Customer,
@@ -217,7 +223,8 @@ pub fn adopt(
         let survivor = verdict.as_ref().and_then(|verdict| verdict.survivor);
         let mut runs = before.runs.iter().chain(&from.runs);
         let all_continue = verdict.is_none() && runs.any(|r| r.slot() == slot && r.is_active());
-        // Re-entry rules and lookups by customer use the run with the highest number, so choose which run that will be.
+        // Re-entry rules and lookups by customer use the run with the highest number, so choose
+        // which run that will be.
         let latest = survivor.or(contest.last_ended().filter(|_| !all_continue));
         let is_listed =
             |run: &Run| run.is_active() || Some(run.id(merge.workspace, &from.key)) == latest;
@@ -241,7 +248,8 @@ pub fn adopt(
             past.settled = contest.settled();
         }
         into.make_latest(merge.workspace, latest, past);
-        // Reserve the numbers of runs that the record no longer lists, so that they are never reused.
+        // Reserve the numbers of runs that the record no longer lists, so that they are never
+        // reused.
         if into.last_run(slot).map_or(0, |run| run.run) < highest {
             reserved = reserved.max(highest);
         }
@@ -260,8 +268,8 @@ pub fn adopt(
     adoption
 }
 
-/// Moves `from`'s runs of one journey and instance to `into`, and renumbers them. Returns the highest new run number, or 0 if no
-/// run moved.
+/// Moves `from`'s runs of one journey and instance to `into`, and renumbers them. Returns the
+/// highest new run number, or 0 if no run moved.
 fn adopt_slot(
     into: &mut Customer,
     from: &Customer,
@@ -305,8 +313,9 @@ fn adopt_slot(
     highest
 }
 
-/// Addresses the pending `signal` actions that have no recipient to the customer's old key. If an earlier attempt was
-/// delivered, its receipt is under that key, so the retry is recognised as a duplicate.
+/// Addresses the pending `signal` actions that have no recipient to the customer's old key. If an
+/// earlier attempt was delivered, its receipt is under that key, so the retry is recognised as a
+/// duplicate.
 fn pin_recipients(execution: &mut Execution, key: &Identifier) {
     let owed = execution.owed.iter_mut().map(|owed| &mut owed.action);
     for action in owed.filter(|a| a.kind.goes_to(Destination::Journeys) && a.to.trim().is_empty()) {

@@ -1,11 +1,13 @@
 //! Audiences: saved conditions that customers join and leave by themselves.
 //!
-//! A customer's record holds their [`Memberships`], including the time at which each one will change without any input. The
-//! caller keeps a record up to date with three steps, all on a workspace's [`Audiences`]:
+//! A customer's record holds their [`Memberships`], including the time at which each one will
+//! change without any input. The caller keeps a record up to date with three steps, all on a
+//! workspace's [`Audiences`]:
 //!
 //! 1. [`Audiences::catch_up`] before an input, and at the record's [due time](Memberships::due).
 //! 2. [`crate::customers::plan::plan`] for a signal, or [`Audiences::merge`] for a merge.
-//! 3. [`Audiences::take_notice`] at the due time, for the signals that tell journeys about a change.
+//! 3. [`Audiences::take_notice`] at the due time, for the signals that tell journeys about a
+//!    change.
 
 mod dates;
 mod definition;

@@ -1,4 +1,5 @@
-//! The rules of broadcasts: the journey that is generated for each, when its emails are due, and who is left out.
+//! The rules of broadcasts: the journey that is generated for each, when its emails are due, and
+//! who is left out.
 
 mod archive;
 
@@ -25,11 +26,13 @@ pub const SENDING_STAGE: &str = "sent";
 pub use crate::data::reason::TOO_LATE;
 /// Why a member is skipped by a broadcast that goes to each address once.
 pub const SHARED_ADDRESS: &str = "shares an address with another member";
-/// The reason for skipping a member whose address was not checked for duplicates, in a broadcast that goes to each address once.
+/// The reason for skipping a member whose address was not checked for duplicates, in a broadcast
+/// that goes to each address once.
 pub const CHANGED_RECIPIENT: &str = "merged or changed after the recipients were selected";
 /// How late an email may be.
 pub const LATE_AFTER: Span = Span::from_seconds(24 * 3_600);
-/// How long after their local send time a member can still be enrolled, since enrolling a large audience takes a while.
+/// How long after their local send time a member can still be enrolled, since enrolling a large
+/// audience takes a while.
 const ENTRY_GRACE: Span = Span::from_seconds(3_600);
 /// The offsets of the first and the last time zone to reach a local time.
 const FIRST_ZONE: Offset = Offset::constant(14);
@@ -53,8 +56,8 @@ pub fn of_journey(journey: &str) -> Option<&str> {
     journey.strip_prefix(PREFIX)
 }
 
-/// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be written in a journey.
-/// `audience` is empty for a broadcast to everyone.
+/// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be
+/// written in a journey. `audience` is empty for a broadcast to everyone.
 pub fn journey_text(
     name: &str,
     audience: &str,
@@ -196,7 +199,8 @@ impl Schedule {
             .unwrap_or(self.starts_at)
     }
 
-    /// Why a member is left out when enrolled at `now`. Members who pass are checked again just before sending.
+    /// Why a member is left out when enrolled at `now`. Members who pass are checked again just
+    /// before sending.
     pub fn exclusion(&self, customer: &Customer, now: Time) -> Option<Exclusion> {
         let has_passed = |due: Time| due < self.starts_at || due.plus(ENTRY_GRACE) < now;
         if !customer.address(EMAIL).is_some_and(|to| to.contains('@')) {

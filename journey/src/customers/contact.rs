@@ -28,12 +28,14 @@ use std::collections::BTreeSet;
 pub const EMAIL: &str = "email";
 /// How soon to check a message again while the postponed message ahead of it is being sent.
 const RECHECK: Span = Span::from_seconds(1);
-/// A message that cannot be sent until this close to its deadline is skipped, because it would probably miss it.
+/// A message that cannot be sent until this close to its deadline is skipped, because it would
+/// probably miss it.
 const DEADLINE_MARGIN: Span = Span::from_seconds(60);
 /// How many consecutive delays [`ContactPolicy::departure`] simulates before it gives up.
 const PREDICTED_WAITS: usize = 64;
 
-/// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the sender expects.
+/// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the
+/// sender expects.
 pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> Vec<String> {
     if !consent::may_change(signal) {
         return Vec::new();
@@ -249,7 +251,8 @@ impl ContactPolicy {
         self.names().any(|name| name == channel)
     }
 
-    /// A warning for each name that is neither email nor one of the `known` endpoints and calls, and so limits nothing.
+    /// A warning for each name that is neither email nor one of the `known` endpoints and calls,
+    /// and so limits nothing.
     pub fn unknown_names(&self, known: &BTreeSet<&str>) -> Vec<String> {
         let unknown = self.names().filter(|name| *name != EMAIL && !known.contains(name.as_str()));
         let warning = |name: &String| {
@@ -277,8 +280,8 @@ impl ContactPolicy {
         self.caps.iter().map(|cap| cap.within).max()
     }
 
-    /// Decides whether a message may be sent now on the channel `what`. `sent` has the channel and time of the
-    /// customer's earlier messages, and `own` is their time zone.
+    /// Decides whether a message may be sent now on the channel `what`. `sent` has the channel and
+    /// time of the customer's earlier messages, and `own` is their time zone.
     pub fn judge(
         &self,
         what: &str,
@@ -287,7 +290,8 @@ impl ContactPolicy {
         now: Time,
         own: Option<&TimeZone>,
     ) -> Verdict {
-        // Check caps only outside quiet hours, because they may clear before the message can be sent.
+        // Check caps only outside quiet hours, because they may clear before the message can be
+        // sent.
         let ends = self
             .quiet
             .iter()
@@ -315,7 +319,8 @@ impl ContactPolicy {
         }
     }
 
-    /// When a new message that is due at `at` would be sent, if no other is sent first; `None` if it would be skipped.
+    /// When a new message that is due at `at` would be sent, if no other is sent first; `None` if
+    /// it would be skipped.
     pub fn departure(
         &self,
         what: &str,
@@ -390,7 +395,8 @@ impl ContactPolicy {
         }
         let wait = wait.map(|(until, why)| (until, format!("waiting for a cap to clear: {why}")));
         match (wait, skip) {
-            // Postponing wins over skipping, because the cap that would skip the message may clear in the meantime.
+            // Postponing wins over skipping, because the cap that would skip the message may clear
+            // in the meantime.
             (Some((until, why)), _) if is_postponed => Verdict::Postpone { until, why },
             (_, Some(why)) => Verdict::Skip { why },
             (Some((until, why)), None) => Verdict::Wait { until, why },

@@ -1,5 +1,5 @@
-//! The customer record: a customer's identity and their current and past runs of journeys. Recent signal IDs and the
-//! decision chain are kept by the engine.
+//! The customer record: a customer's identity and their current and past runs of journeys. Recent
+//! signal IDs and the decision chain are kept by the engine.
 
 use crate::customers::activity::Activity;
 use crate::customers::adoption::Past;
@@ -29,14 +29,16 @@ pub struct Customer {
     pub identifiers: Vec<Identifier>,
     /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
-    /// One entry per (journey, instance): its latest run, active or ended; at most [`limits::RUNS`].
+    /// One entry per (journey, instance): its latest run, active or ended; at most
+    /// [`limits::RUNS`].
     pub runs: Vec<Run>,
-    /// The highest run number that was dropped to save space, or 0. New runs are numbered above it, so that execution IDs
-    /// stay unique.
+    /// The highest run number that was dropped to save space, or 0. New runs are numbered above it,
+    /// so that execution IDs stay unique.
     pub forgotten: u32,
     /// The ended broadcasts that are no longer in `runs`.
     pub broadcasts: Option<Arc<Archive>>,
-    /// Facts kept for the `lookback` of future executions, in arrival order; at most [`limits::EARLY_FACTS`].
+    /// Facts kept for the `lookback` of future executions, in arrival order; at most
+    /// [`limits::EARLY_FACTS`].
     pub early: Vec<EarlyFact>,
     /// The times of the signals that journeys watch, and the opens and clicks already counted.
     pub activity: Activity,
@@ -76,18 +78,21 @@ pub struct Run {
     pub started: Time,
     /// When the run ended (processing time, not event time); `None` while it is in progress.
     pub ended: Option<Time>,
-    /// How the run ended, and the goals that it and earlier runs reached. Used when customers are merged.
+    /// How the run ended, and the goals that it and earlier runs reached. Used when customers are
+    /// merged.
     pub past: Past,
 }
 
-/// A signal's changes to the customer record. Changes to runs are derived from the executions' events instead.
+/// A signal's changes to the customer record. Changes to runs are derived from the executions'
+/// events instead.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CustomerChange {
     /// Identifiers that the record does not have yet.
     pub identifiers: Vec<Identifier>,
     /// Attributes to add, or to overwrite with a more recent value.
     pub attributes: BTreeMap<String, Attribute>,
-    /// The names of identifiers and attributes that were dropped because the record is full or they nest too deeply.
+    /// The names of identifiers and attributes that were dropped because the record is full or they
+    /// nest too deeply.
     pub left_out: Vec<String>,
     /// Replaces [`Customer::early`].
     pub early: Option<Vec<EarlyFact>>,
@@ -97,13 +102,15 @@ pub struct CustomerChange {
     pub latest: BTreeMap<String, Latest>,
     /// New entries for [`Links::conflicts`].
     pub conflicts: Vec<Conflict>,
-    /// Set when repairing a clock fault: any later timestamp in the record is moved back to this time.
+    /// Set when repairing a clock fault: any later timestamp in the record is moved back to this
+    /// time.
     pub rewind_to: Option<Time>,
     /// The runs that move to [`Customer::broadcasts`].
     pub archived: Option<Box<[ArchivedRun]>>,
     /// Replaces [`Customer::audiences`].
     pub audiences: Option<Memberships>,
-    /// Changes to the queue for paused journeys, refused entries, and the times of signals that ended runs.
+    /// Changes to the queue for paused journeys, refused entries, and the times of signals that
+    /// ended runs.
     pub entries: Option<Box<EntryChange>>,
 }
 
@@ -112,7 +119,8 @@ impl CustomerChange {
         self.identifiers.is_empty() && self.latest.is_empty() && !self.is_remembered()
     }
 
-    /// Whether the change justifies creating a record for an unknown customer. Identifiers alone do not.
+    /// Whether the change justifies creating a record for an unknown customer. Identifiers alone do
+    /// not.
     pub fn is_remembered(&self) -> bool {
         !self.attributes.is_empty()
             || self.early.is_some()
@@ -168,8 +176,8 @@ impl Customer {
         }
     }
 
-    /// Computes a signal's changes: new identifiers, and attributes that are at least as recent as the stored ones. Anything
-    /// that would exceed a limit is listed in `left_out`.
+    /// Computes a signal's changes: new identifiers, and attributes that are at least as recent as
+    /// the stored ones. Anything that would exceed a limit is listed in `left_out`.
     pub fn change(&self, signal: &Signal, at: Time) -> CustomerChange {
         let mut change = CustomerChange::default();
         for identifier in &signal.identifiers {
@@ -259,10 +267,11 @@ impl Customer {
 
     /// Updates `runs` for an event in one of the customer's executions.
     ///
-    /// The latest ended run of each journey and instance is kept, up to [`limits::RUNS`]; beyond that, the earliest to end is
-    /// dropped. The rules then act as if it had never existed: its signals get `no_match` instead of `ended`, and it no
-    /// longer restricts re-entry. Its number is never reused (see [`Customer::forgotten`]). Its timeline remains in history,
-    /// but can no longer be found by ID.
+    /// The latest ended run of each journey and instance is kept, up to [`limits::RUNS`]; beyond
+    /// that, the earliest to end is dropped. The rules then act as if it had never existed: its
+    /// signals get `no_match` instead of `ended`, and it no longer restricts re-entry. Its number
+    /// is never reused (see [`Customer::forgotten`]). Its timeline remains in history, but can no
+    /// longer be found by ID.
     pub fn note(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
         if !Customer::heeds(event) {
             return;
@@ -314,9 +323,9 @@ impl Customer {
         self.runs.retain(|r| r.is_active() || Some(r.run) == latest || !r.is_of(journey, instance));
     }
 
-    /// Drops the earliest-ended runs until the record is within its limit. Ties go by position in the record, which is the
-    /// same on every replica. Broadcasts never displace other runs: their ended runs go first, and their active ones do not
-    /// count.
+    /// Drops the earliest-ended runs until the record is within its limit. Ties go by position in
+    /// the record, which is the same on every replica. Broadcasts never displace other runs: their
+    /// ended runs go first, and their active ones do not count.
     pub(crate) fn forget_beyond(&mut self) {
         let is_broadcast = |r: &Run| crate::customers::broadcast::of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));

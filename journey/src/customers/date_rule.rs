@@ -83,7 +83,8 @@ impl DateRule {
         Vec::from_iter(parts.into_iter().flatten()).join(", ")
     }
 
-    /// A hash of the schedule. Its upper half covers only the date and the offset. Records store it, so it must not change.
+    /// A hash of the schedule. Its upper half covers only the date and the offset. Records store
+    /// it, so it must not change.
     pub(crate) fn schedule(&self, journey: &str) -> u64 {
         let zone = match &self.zone {
             Some(Zone::Fixed(name, _)) => name.as_str(),
@@ -110,7 +111,8 @@ impl DateRule {
         self.date.source.trim()
     }
 
-    /// Explains why the rule cannot use a customer's date. Returns `None` if it can, or if they have no date.
+    /// Explains why the rule cannot use a customer's date. Returns `None` if it can, or if they
+    /// have no date.
     pub fn problem(&self, base: &Base, customer: &Customer) -> Option<String> {
         let (value, zone) = self.evaluate(base, customer)?;
         let value = match value {
@@ -133,7 +135,8 @@ impl DateRule {
         date.has_year || self.every.is_some()
     }
 
-    /// The value of `date` and the rule's zone for one customer; `None` if they have none of the date's fields.
+    /// The value of `date` and the rule's zone for one customer; `None` if they have none of the
+    /// date's fields.
     fn evaluate(
         &self,
         base: &Base,
@@ -156,8 +159,8 @@ impl DateRule {
         Some((self.date.eval_in(&zone, base, &scope), zone))
     }
 
-    /// The rule's occurrences for one customer; `None` if they have no readable date. `fired` is the
-    /// [`Occurrence::mark`] of the last occurrence that fired.
+    /// The rule's occurrences for one customer; `None` if they have no readable date. `fired` is
+    /// the [`Occurrence::mark`] of the last occurrence that fired.
     pub(crate) fn calendar(
         &self,
         base: &Base,
@@ -167,7 +170,8 @@ impl DateRule {
         let (value, zone) = self.evaluate(base, customer)?;
         let date = base.newest_rules().entry_date(&value.ok()?, &zone);
         let date = date.ok().filter(|date| self.accepts(date))?;
-        // Many systems store a day as midnight in UTC, which must not put a birthday on the evening before.
+        // Many systems store a day as midnight in UTC, which must not put a birthday on the evening
+        // before.
         let is_day = self.every.is_some() && date.day().is_some();
         let own_zone = date.zone.clone().filter(|_| self.at.is_none() && !is_day);
         Some(Calendar {
@@ -201,7 +205,8 @@ pub(crate) struct Calendar<'r> {
 pub(crate) struct Occurrence {
     /// When the occurrence starts the journey.
     pub(crate) due: Time,
-    /// The occurrence's local time as if that were UTC, which identifies it in any zone. Set if the rule reads the customer's zone.
+    /// The occurrence's local time as if that were UTC, which identifies it in any zone. Set if the
+    /// rule reads the customer's zone.
     pub(crate) local: Option<Time>,
     /// The day of the occurrence, before the rule's offset is applied.
     day: Date,
@@ -210,7 +215,8 @@ pub(crate) struct Occurrence {
 }
 
 impl Occurrence {
-    /// The occurrence's day as midnight in UTC. Records keep this, because it does not change with the rule's offset, time or zone.
+    /// The occurrence's day as midnight in UTC. Records keep this, because it does not change with
+    /// the rule's offset, time or zone.
     pub(crate) fn mark(&self) -> Time {
         let since_epoch = self.day.duration_since(civil::date(1970, 1, 1));
         Time(Span::from_seconds(since_epoch.as_secs()).0)
@@ -221,16 +227,16 @@ impl Calendar<'_> {
     /// The first occurrence that is due after `now`.
     pub(crate) fn first_after(&self, now: Time) -> Option<Occurrence> {
         let today = day_of(now, &self.zone)?;
-        // Skip the stored date itself unless it is in the future: signing up today must not trigger an anniversary
-        // today.
+        // Skip the stored date itself unless it is in the future: signing up today must not trigger
+        // an anniversary today.
         let is_origin = |o: &Occurrence| {
             self.rule.every.is_some() && self.date.has_year && o.count == 0 && o.day <= today
         };
         self.around(now).find(|o| o.due > now && !is_origin(o))
     }
 
-    /// The occurrence that was scheduled for `time`. `local` finds it even if the customer's time zone has changed
-    /// since.
+    /// The occurrence that was scheduled for `time`. `local` finds it even if the customer's time
+    /// zone has changed since.
     pub(crate) fn armed_for(&self, time: Time, local: Option<Time>) -> Option<Occurrence> {
         self.around(time).find(|o| o.due == time || (local.is_some() && o.local == local))
     }
@@ -256,8 +262,8 @@ impl Calendar<'_> {
         }
     }
 
-    /// A few consecutive occurrences around `time`, including the first one after it. Any that have already fired are
-    /// left out.
+    /// A few consecutive occurrences around `time`, including the first one after it. Any that have
+    /// already fired are left out.
     fn around(&self, time: Time) -> impl Iterator<Item = Occurrence> {
         let start = self.date.local.date();
         let counts = match self.rule.every {
@@ -286,7 +292,8 @@ impl Calendar<'_> {
         let days = jiff::Span::new().try_days(rule.days).ok()?;
         let shifted = day.checked_add(days).ok()?;
         let local = shifted.to_datetime(rule.at.unwrap_or(start.time()));
-        // Use the stored instant if possible, because a local time is ambiguous on the night that the clocks go back.
+        // Use the stored instant if possible, because a local time is ambiguous on the night that
+        // the clocks go back.
         let is_unchanged = rule.every.is_none() && rule.at.is_none() && rule.days == 0;
         let time = match self.date.instant.filter(|_| is_unchanged) {
             Some(instant) => instant,

@@ -1,5 +1,5 @@
-//! Facts that arrive before an execution starts. They are kept in the customer record, so that a journey with
-//! `lookback` can use recent ones at entry.
+//! Facts that arrive before an execution starts. They are kept in the customer record, so that a
+//! journey with `lookback` can use recent ones at entry.
 
 use crate::customers::customer::{Customer, Run};
 use crate::customers::plan::{Catalog, Instance, instance_of};
@@ -15,7 +15,8 @@ pub struct EarlyFact {
     pub journey: String,
     /// The signal's instance; `None` if the fact applies to all instances, or the journey has none.
     pub instance: Option<String>,
-    /// The number of the latest run of this journey and instance when the fact arrived, or 0. Only the next run can use the fact.
+    /// The number of the latest run of this journey and instance when the fact arrived, or 0. Only
+    /// the next run can use the fact.
     pub after: u32,
     /// The fact's path, as [`FactPath`] writes it.
     pub path: String,
@@ -24,8 +25,8 @@ pub struct EarlyFact {
     pub occurred: Time,
 }
 
-/// Returns the customer's early facts after a signal, or `None` if they are unchanged. A fact is kept if a live journey with
-/// `lookback` reads it and has no active run to receive it.
+/// Returns the customer's early facts after a signal, or `None` if they are unchanged. A fact is
+/// kept if a live journey with `lookback` reads it and has no active run to receive it.
 pub(crate) fn keep(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -115,7 +116,8 @@ pub(crate) fn counted<'c>(
     counted
 }
 
-/// Whether a fact applies to all instances, because the journey has an instance key but the signal did not supply it.
+/// Whether a fact applies to all instances, because the journey has an instance key but the signal
+/// did not supply it.
 fn is_for_any(compiled: &Compiled, instance: Option<&str>) -> bool {
     compiled.instance_key.is_some() && instance.is_none()
 }
@@ -135,7 +137,8 @@ impl EarlyFact {
     }
 }
 
-/// Extracts the wanted facts from a signal. For example, type `A.B.verb` with data `{x: {y: 1}}` sets `A.B.x.y`.
+/// Extracts the wanted facts from a signal. For example, type `A.B.verb` with data `{x: {y: 1}}`
+/// sets `A.B.x.y`.
 pub(crate) fn facts_of<'s>(
     signal: &'s Signal,
     wanted: impl Iterator<Item = &'s FactPath>,

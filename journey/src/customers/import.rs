@@ -1,4 +1,5 @@
-//! Predicts the effect of importing one customer, by planning the signal that the import would send.
+//! Predicts the effect of importing one customer, by planning the signal that the import would
+//! send.
 
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, plan};
@@ -16,8 +17,8 @@ pub struct Effect {
     pub changes: bool,
     /// The attributes and identifiers for which the record has no room.
     pub left_out: Vec<String>,
-    /// The future journey entries that the import would schedule or reschedule, as (journey, time). They come from date rules and
-    /// time-dependent audiences.
+    /// The future journey entries that the import would schedule or reschedule, as (journey, time).
+    /// They come from date rules and time-dependent audiences.
     pub date_entries: Vec<(String, Time)>,
     /// The journeys that the customer is in, and that may react to the new values.
     pub running_journeys: BTreeSet<String>,

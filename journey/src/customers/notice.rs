@@ -1,11 +1,12 @@
-//! Helpers for the signals that Sojourn itself generates: *notices*, which report that a customer joined or left an audience, and
-//! the signals of date entry rules.
+//! Helpers for the signals that Sojourn itself generates: *notices*, which report that a customer
+//! joined or left an audience, and the signals of date entry rules.
 
 use crate::customers::audience::notice_of;
 use crate::language::compiled::{Compiled, Trigger};
 use std::collections::BTreeSet;
 
-/// Whether this is the type of a notice, a date signal or an import. Applications cannot use these types, and paths do not contain them.
+/// Whether this is the type of a notice, a date signal or an import. Applications cannot use these
+/// types, and paths do not contain them.
 pub fn is_internal(signal_type: &str) -> bool {
     signal_type.starts_with("customer.")
 }
@@ -35,8 +36,8 @@ impl Compiled {
         self.audiences.iter().map(String::as_str).collect()
     }
 
-    /// Whether an exit rule or a transition listens for this audience `joined` or `left` signal, so that running executions must
-    /// receive it.
+    /// Whether an exit rule or a transition listens for this audience `joined` or `left` signal, so
+    /// that running executions must receive it.
     pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
         let is_in = |kinds: &[String]| kinds.iter().any(|kind| kind == signal_type);
         let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);

@@ -1,5 +1,6 @@
-//! Determines which of a customer's executions a signal concerns and which journeys it enters. It considers only
-//! journeys whose entry rules use the signal's type, and those in which the customer has a run.
+//! Determines which of a customer's executions a signal concerns and which journeys it enters. It
+//! considers only journeys whose entry rules use the signal's type, and those in which the customer
+//! has a run.
 
 use crate::customers::activity::Occurrences;
 use crate::customers::contact::unconfirmed;
@@ -42,12 +43,15 @@ pub type IsFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
 /// The executions that a signal affects, and its changes to the customer record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    /// One part for each execution that the signal reaches, starts or is refused by. Empty means `no_match`.
+    /// One part for each execution that the signal reaches, starts or is refused by. Empty means
+    /// `no_match`.
     pub parts: Vec<PlanPart>,
-    /// Executions that do not receive the signal, but may read the customer values that it changes. Each gets
-    /// [`crate::executions::decide::Input::Customer`], and is included in the result only if that produces events.
+    /// Executions that do not receive the signal, but may read the customer values that it changes.
+    /// Each gets [`crate::executions::decide::Input::Customer`], and is included in the result only
+    /// if that produces events.
     pub touched: Vec<Touched>,
-    /// Whether a journey that the signal may reach or enter is held or paused, or has its timers held.
+    /// Whether a journey that the signal may reach or enter is held or paused, or has its timers
+    /// held.
     pub meets_hold: bool,
     pub change: CustomerChange,
     /// The customer record with `change` applied, which is what the executions see.
@@ -77,9 +81,11 @@ pub enum PlanPart {
         run: u32,
         /// The number of the stage to start in.
         stage: usize,
-        /// The entry rule's `at_most` cap. The caller must reserve a place under it before starting the execution.
+        /// The entry rule's `at_most` cap. The caller must reserve a place under it before starting
+        /// the execution.
         cap: Option<EntryCap>,
-        /// The rule's `per_day` cap for today. The caller must reserve a place under this cap first, and then under `cap`.
+        /// The rule's `per_day` cap for today. The caller must reserve a place under this cap
+        /// first, and then under `cap`.
         daily: Option<EntryCap>,
     },
     /// The signal matches, but is not allowed to start or reach an execution.
@@ -99,7 +105,8 @@ impl PlanPart {
     }
 }
 
-/// Finds the executions that a signal reaches or starts. `customer` is `None` if `key` has no record.
+/// Finds the executions that a signal reaches or starts. `customer` is `None` if `key` has no
+/// record.
 pub fn plan(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
@@ -110,8 +117,8 @@ pub fn plan(
     plan_capped(catalog, customer, customer.is_some(), key, signal, Moment::now(at), &|_, _| false)
 }
 
-/// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps are full.
-/// `exists` is false if there is no record, or only the remains of an erased one.
+/// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps
+/// are full. `exists` is false if there is no record, or only the remains of an erased one.
 pub fn plan_capped(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
@@ -128,8 +135,8 @@ pub fn plan_capped(
     let seen = catalog.watchers().observe(signal, time, level);
     change.activity = seen.without(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
-        // Record the time of the import. Later imports overwrite the attributes' times, so nothing else would show when the
-        // customer was first known.
+        // Record the time of the import. Later imports overwrite the attributes' times, so nothing
+        // else would show when the customer was first known.
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
@@ -152,8 +159,9 @@ pub fn plan_capped(
             audiences.begin(Arc::make_mut(&mut customer));
         }
         let had_record = customer.audiences.record().known_since.is_some();
-        // Report the new memberships only if the customer has been evaluated before, or the signal is an import or a type that an
-        // audience counts. Otherwise they alone would cause a record to be created for an unknown customer.
+        // Report the new memberships only if the customer has been evaluated before, or the signal
+        // is an import or a type that an audience counts. Otherwise they alone would cause a record
+        // to be created for an unknown customer.
         if audiences.observe(&mut customer, signal, &change, moment.at) && (had_record || is_asked)
         {
             change.audiences = Some(customer.audiences.clone());
@@ -198,7 +206,8 @@ pub fn plan_capped(
     }
 }
 
-/// Plans a signal for one journey only. The signal must already have been applied to the customer record.
+/// Plans a signal for one journey only. The signal must already have been applied to the customer
+/// record.
 pub(crate) fn plan_journey(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -282,8 +291,9 @@ impl Planning<'_> {
         }
     }
 
-    /// A fast path for [`Self::journey`] that looks up no definitions. It applies when the signal cannot start a run, and the
-    /// customer has exactly one run of a [plain](Catalog::is_plain) journey.
+    /// A fast path for [`Self::journey`] that looks up no definitions. It applies when the signal
+    /// cannot start a run, and the customer has exactly one run of a [plain](Catalog::is_plain)
+    /// journey.
     fn only_run(&mut self, run: &Run) {
         let journey = run.journey.clone();
         let part = if run.is_active() {
@@ -295,8 +305,8 @@ impl Planning<'_> {
         self.parts.push(part);
     }
 
-    /// Adds recently completed runs to `touched`, because the signal may supply a value that their last message needs
-    /// in order to render.
+    /// Adds recently completed runs to `touched`, because the signal may supply a value that their
+    /// last message needs in order to render.
     fn touch_completed(&mut self, customer: &Customer) {
         for run in customer.runs.iter().filter(|r| r.status == Status::Completed) {
             let restarts = self.parts.iter().any(|part| {
@@ -314,7 +324,8 @@ impl Planning<'_> {
         }
     }
 
-    /// Adds a run that does not receive the signal to `touched`, if it may react to the change in the customer record.
+    /// Adds a run that does not receive the signal to `touched`, if it may react to the change in
+    /// the customer record.
     fn touch(&mut self, run: &Run, compiled: Option<&Compiled>, state: JourneyState) {
         let asks = compiled.is_some_and(|c| c.wakes_on_customer);
         if self.changes && asks && state != JourneyState::Dropped {
@@ -328,7 +339,8 @@ impl Planning<'_> {
 
     /// Plans the signal for an active run, and returns whether it concerns that run.
     fn existing(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
-        // Evaluate the instance key with the version that the run is on, which may not be the live one.
+        // Evaluate the instance key with the version that the run is on, which may not be the live
+        // one.
         let compiled = self.catalog.version(&run.journey, run.version);
         let instance = compiled.as_ref().map(|c| instance_of(c, customer, self.signal, self.at));
         let kind = &self.signal.kind;
@@ -338,7 +350,8 @@ impl Planning<'_> {
             }
             return false;
         }
-        // A signal about an email, such as an open, goes only to the concurrent run that sent that email.
+        // A signal about an email, such as an open, goes only to the concurrent run that sent that
+        // email.
         if compiled.as_ref().is_some_and(|c| c.reentry == Reentry::Concurrent)
             && sender::run(self.signal, &run.journey)
                 .is_some_and(|sender| sender != run.public_run())
@@ -358,8 +371,9 @@ impl Planning<'_> {
         }
         let journey = run.journey.clone();
         let instance = run.instance.clone();
-        // Even in a journey that drops signals, activity restarts `idle` periods. Only the execution can tell whether
-        // this signal counts, so pass it on and let the execution refuse it.
+        // Even in a journey that drops signals, activity restarts `idle` periods. Only the
+        // execution can tell whether this signal counts, so pass it on and let the execution refuse
+        // it.
         if state == JourneyState::Dropped && !compiled.is_some_and(|c| c.counts_as_activity(kind)) {
             self.refuse(&journey, instance, DROPS_SIGNALS.to_owned());
         } else {

@@ -1,12 +1,14 @@
-//! A customer's turn: what one input does to one customer. The engine and the simulator both run it, in three steps.
+//! A customer's turn: what one input does to one customer. The engine and the simulator both run
+//! it, in three steps.
 //!
-//! 1. [`prepare`] updates the record and finds the executions to ask. If it reports a [`Need`], the caller fetches that data
-//!    and calls it again.
-//! 2. The caller gets an answer to each [`Question`] from [`decide`]. The engine does so in the execution's actor.
+//! 1. [`prepare`] updates the record and finds the executions to ask. If it reports a [`Need`], the
+//!    caller fetches that data and calls it again.
+//! 2. The caller gets an answer to each [`Question`] from [`decide`]. The engine does so in the
+//!    execution's actor.
 //! 3. [`Turn::finish`] combines the answers into an [`Outcome`].
 //!
-//! The caller commits the [`Changes`] with the signal's ID, and answers any repetition of that ID without another turn.
-//! A [`Replay`] lists the turns that must come first after imported history.
+//! The caller commits the [`Changes`] with the signal's ID, and answers any repetition of that ID
+//! without another turn. A [`Replay`] lists the turns that must come first after imported history.
 
 mod changes;
 mod context;
@@ -36,7 +38,8 @@ use std::vec::IntoIter;
 
 /// The result of [`prepare`].
 pub enum Prepared {
-    /// The caller must ask the affected executions (see [`Turn::next_question`]), and then call [`Turn::finish`].
+    /// The caller must ask the affected executions (see [`Turn::next_question`]), and then call
+    /// [`Turn::finish`].
     Ask(Turn),
     /// The turn is complete, and no execution needs to be asked.
     Done(Outcome),
@@ -49,13 +52,14 @@ pub struct Turn {
     purpose: Purpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
-    /// Set once every execution in `planned` has been asked. The rest, in `touched`, only learn that the customer record has
-    /// changed.
+    /// Set once every execution in `planned` has been asked. The rest, in `touched`, only learn
+    /// that the customer record has changed.
     is_touching: bool,
-    /// The record that executions see, if it differs from the one in `changes`. It adds the split groups assigned
-    /// earlier in this turn, or the times fetched for [`Need::Times`].
+    /// The record that executions see, if it differs from the one in `changes`. It adds the split
+    /// groups assigned earlier in this turn, or the times fetched for [`Need::Times`].
     assigned: Option<Arc<Customer>>,
-    /// For [`Input::Release`], the execution's state before the turn, which still has the signal being released.
+    /// For [`Input::Release`], the execution's state before the turn, which still has the signal
+    /// being released.
     released: Option<Arc<Execution>>,
 }
 
@@ -144,7 +148,8 @@ fn signal(
         changes.engagement = Some(Box::new(engagement));
     }
 
-    // Don't create a record for an unknown customer unless the signal matches a journey or has data worth keeping.
+    // Don't create a record for an unknown customer unless the signal matches a journey or has data
+    // worth keeping.
     if plan.parts.is_empty()
         && context.living().is_none()
         && !changes.change.is_remembered()
@@ -239,8 +244,8 @@ impl Turn {
         }
     }
 
-    /// The audience notice or date signal that came due, if this turn is for [`Input::Audiences`]. The executions receive it as
-    /// their input.
+    /// The audience notice or date signal that came due, if this turn is for [`Input::Audiences`].
+    /// The executions receive it as their input.
     pub fn notice(&self) -> Option<&Signal> {
         match &self.purpose {
             Purpose::Notice(notice) => Some(&notice.0),
@@ -248,8 +253,8 @@ impl Turn {
         }
     }
 
-    /// The signal being released from a paused journey's queue, if any. The executions receive it as their input, but it was
-    /// already recorded when it arrived.
+    /// The signal being released from a paused journey's queue, if any. The executions receive it
+    /// as their input, but it was already recorded when it arrived.
     pub fn waited(&self) -> Option<&Signal> {
         match &self.purpose {
             Purpose::Waited(signal) => Some(signal),
@@ -267,8 +272,8 @@ impl Turn {
         self.assigned.as_ref().unwrap_or(&self.changes.customer)
     }
 
-    /// The next execution to ask. They are asked one at a time, so that each sees the split groups that earlier ones
-    /// assigned.
+    /// The next execution to ask. They are asked one at a time, so that each sees the split groups
+    /// that earlier ones assigned.
     pub fn next_question(&mut self) -> Option<Question> {
         for part in &mut self.planned {
             if let Some(question) = Question::of(part, &mut self.changes.parts) {
@@ -279,7 +284,8 @@ impl Turn {
         Some(Question { execution: self.touched.next()?, start: None, touched: true })
     }
 
-    /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new state in `after`.
+    /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new
+    /// state in `after`.
     pub fn answer(&mut self, part: DecisionPart, after: Option<Arc<Execution>>) {
         if self.is_touching {
             if part.events.is_empty() {
@@ -297,8 +303,8 @@ impl Turn {
         self.changes.executions.extend(after);
     }
 
-    /// For each run that a signal ended in this turn, records that signal's event time, so that an older entry signal arriving
-    /// [late] cannot restart the journey.
+    /// For each run that a signal ended in this turn, records that signal's event time, so that an
+    /// older entry signal arriving [late] cannot restart the journey.
     fn note_endings(&mut self, catalog: &dyn Catalog, input: Input<'_>) {
         let changes = &self.changes;
         let endings = changes.parts.iter().filter_map(|part| {
@@ -349,7 +355,8 @@ impl Turn {
             }
             (Purpose::Command, _, Some(why)) => return Outcome::Refused(why.to_owned()),
             (Purpose::Command | Purpose::Effect, None, _) => return Outcome::Unchanged,
-            // Take the event time from the events: for a queued signal or a replayed timer, it is earlier than now.
+            // Take the event time from the events: for a queued signal or a replayed timer, it is
+            // earlier than now.
             (Purpose::Command | Purpose::Effect, Some(first), _) => {
                 changes.moment.occurred = first.occurred
             }

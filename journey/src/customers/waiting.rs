@@ -1,8 +1,9 @@
 //! Entry signals that are queued in a customer's record while their journey is paused.
 //!
-//! The customer's later signals are queued behind the entry, because one of them, such as a purchase, may end the run that it
-//! starts. Once the journey is active again, a [turn](crate::customers::turn) delivers them to each run in order, using the version and caps
-//! in force at that time.
+//! The customer's later signals are queued behind the entry, because one of them, such as a
+//! purchase, may end the run that it starts. Once the journey is active again, a
+//! [turn](crate::customers::turn) delivers them to each run in order, using the version and caps in
+//! force at that time.
 
 mod queue;
 
@@ -16,17 +17,20 @@ use crate::data::time::Time;
 use crate::executions::execution::Execution;
 use std::collections::BTreeSet;
 
-/// The signal type of the marker left when a full queue drops a signal. Senders cannot use its prefix, and no run receives it.
+/// The signal type of the marker left when a full queue drops a signal. Senders cannot use its
+/// prefix, and no run receives it.
 const GAP: &str = "customer.signal_lost";
 
-/// How a journey treats entries during and after a deactivation. The catalog positions are 0 below feature level 10.
+/// How a journey treats entries during and after a deactivation. The catalog positions are 0 below
+/// feature level 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pause {
     /// Whether the journey is held, and its entries wait instead of being refused.
     pub entries_wait: bool,
     /// The catalog position of the journey's last change of state.
     pub position: u64,
-    /// Entries that were queued before this catalog position are discarded instead of starting a run.
+    /// Entries that were queued before this catalog position are discarded instead of starting a
+    /// run.
     pub discarded: u64,
 }
 
@@ -35,16 +39,18 @@ pub struct Pause {
 pub struct Waiting {
     pub journey: String,
     pub signal: Signal,
-    /// Set if the signal may start a run. Holds the journey's [`Pause::position`] when the signal arrived.
+    /// Set if the signal may start a run. Holds the journey's [`Pause::position`] when the signal
+    /// arrived.
     pub entry: Option<u64>,
-    /// The hashes of the runs that must not get this signal, because they have already received it or were started by a later
-    /// one.
+    /// The hashes of the runs that must not get this signal, because they have already received it
+    /// or were started by a later one.
     pub received: Vec<u64>,
     /// When the signal arrived.
     pub at: Time,
 }
 
-/// Identifies a run within its journey by the key and number that it started with, which a merge does not change.
+/// Identifies a run within its journey by the key and number that it started with, which a merge
+/// does not change.
 pub(crate) fn run_hash(key: &Identifier, instance: Option<&str>, run: u32) -> u64 {
     hash_of(&[&key.name, &key.value, instance.unwrap_or_default(), &run.to_string()])
 }
@@ -70,8 +76,8 @@ impl Waiting {
             && (self.received.is_empty() || !self.received.contains(&run.run_hash()))
     }
 
-    /// Turns a signal that does not fit in the queue into a marker. Entries queued before the marker are refused,
-    /// because the lost signal might have ended their runs.
+    /// Turns a signal that does not fit in the queue into a marker. Entries queued before the
+    /// marker are refused, because the lost signal might have ended their runs.
     pub(crate) fn into_gap(mut self) -> Waiting {
         GAP.clone_into(&mut self.signal.kind);
         self.signal.data.clear();
@@ -93,7 +99,8 @@ pub struct Taken {
     pub index: u32,
     /// The hashes of the runs that received the signal.
     pub received: Vec<u64>,
-    /// The run that the signal started, which must not receive this signal or earlier ones from the queue.
+    /// The run that the signal started, which must not receive this signal or earlier ones from the
+    /// queue.
     pub started: Option<u64>,
     /// Whether this step tried the signal as an entry, so that it must not start a run later.
     pub spends_entry: bool,
@@ -110,7 +117,8 @@ pub struct EntryChange {
     pub taken: Option<Taken>,
     /// The held journeys that refused an entry, each with its [`Pause::position`].
     pub refused: Vec<(String, u64)>,
-    /// The runs that a signal ended, each with its new [`Past::ended_by`](crate::customers::adoption::Past::ended_by).
+    /// The runs that a signal ended, each with its new
+    /// [`Past::ended_by`](crate::customers::adoption::Past::ended_by).
     pub endings: Vec<(crate::customers::turn::ExecutionKey, Time)>,
 }
 

@@ -6,7 +6,8 @@ use crate::data::signal::Identifier;
 /// The number of buckets. One percent is 100 of them.
 pub const DRAWS: u32 = 10_000;
 
-/// A customer's bucket, below [`DRAWS`]. It depends only on the arguments, and is independent for each `name`.
+/// A customer's bucket, below [`DRAWS`]. It depends only on the arguments, and is independent for
+/// each `name`.
 ///
 /// ```
 /// use sojourn_journey::data::draw::draw;
@@ -20,7 +21,8 @@ pub fn draw(workspace: &str, journey: &str, name: &str, customer: &Identifier) -
     (hash % u64::from(DRAWS)) as u32
 }
 
-/// Whether a customer is among the `percent` who get this version of a journey. Raising the percentage only adds customers.
+/// Whether a customer is among the `percent` who get this version of a journey. Raising the
+/// percentage only adds customers.
 pub fn is_in_share(
     workspace: &str,
     journey: &str,

@@ -1,4 +1,5 @@
-//! Formats the IDs that every receipt carries. `write!` takes about five times as long, and grows its string repeatedly.
+//! Formats the IDs that every receipt carries. `write!` takes about five times as long, and grows
+//! its string repeatedly.
 
 /// The text of an ID, built on the stack. It has room for four numbers and their separators.
 #[derive(Clone, Copy)]
@@ -15,7 +16,8 @@ impl Default for IdText {
 }
 
 impl IdText {
-    /// Appends a number in lower-case hexadecimal, padded with zeros to `width` digits, which is at most 16.
+    /// Appends a number in lower-case hexadecimal, padded with zeros to `width` digits, which is at
+    /// most 16.
     #[inline]
     pub fn hex(&mut self, number: u64, width: usize) -> &mut IdText {
         let count = width.max((number | 1).ilog2() as usize / 4 + 1);

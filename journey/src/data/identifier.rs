@@ -10,11 +10,12 @@ use unicode_normalization::UnicodeNormalization;
 use xxhash_rust::xxh3::xxh3_64;
 
 impl Identifier {
-    /// Creates a normalised identifier. The value is trimmed and converted to NFC, and also lowercased if the name is
-    /// `email`.
+    /// Creates a normalised identifier. The value is trimmed and converted to NFC, and also
+    /// lowercased if the name is `email`.
     ///
     /// # Errors
-    /// The name is not a slug of at most 64 bytes, or the value is empty, too long or contains control characters.
+    /// The name is not a slug of at most 64 bytes, or the value is empty, too long or contains
+    /// control characters.
     pub fn new(name: &str, value: &str) -> Result<Identifier, String> {
         let slug = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
@@ -26,7 +27,8 @@ impl Identifier {
                 limits::IDENTIFIER_NAME_BYTES
             ));
         }
-        // NFC shrinks text to a third at most, so a longer value cannot fit even after normalisation.
+        // NFC shrinks text to a third at most, so a longer value cannot fit even after
+        // normalisation.
         if value.len() > limits::IDENTIFIER_VALUE_BYTES * 16 {
             return Err(too_long(name, value.len()));
         }
@@ -72,14 +74,14 @@ fn too_long(name: &str, length: usize) -> String {
     )
 }
 
-/// The hash that determines a customer's shard: xxh3-64 with seed 0 over the workspace and the key's name and value, each
-/// prefixed with its length as two big-endian bytes.
+/// The hash that determines a customer's shard: xxh3-64 with seed 0 over the workspace and the
+/// key's name and value, each prefixed with its length as two big-endian bytes.
 pub fn customer_hash(workspace: &str, key: &Identifier) -> u64 {
     hash_of(&[workspace, &key.name, &key.value])
 }
 
-/// The hash of a journey and instance key, with length prefixes as in [`customer_hash`]. A missing instance key counts as
-/// empty.
+/// The hash of a journey and instance key, with length prefixes as in [`customer_hash`]. A missing
+/// instance key counts as empty.
 pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
     hash_of(&[journey, instance.unwrap_or_default()])
 }
@@ -95,7 +97,8 @@ pub(crate) fn hash_of(parts: &[&str]) -> u64 {
     xxh3_64(&long)
 }
 
-/// Writes each part after its length, and returns the number of bytes, or `None` if they do not fit.
+/// Writes each part after its length, and returns the number of bytes, or `None` if they do not
+/// fit.
 fn join(parts: &[&str], out: &mut [u8]) -> Option<usize> {
     let mut end: usize = 0;
     for part in parts {
@@ -104,7 +107,8 @@ fn join(parts: &[&str], out: &mut [u8]) -> Option<usize> {
         if end > out.len() {
             return None;
         }
-        // Every part is limited to far less than 64 KiB. Saturating keeps the hash deterministic even for a longer one.
+        // Every part is limited to far less than 64 KiB. Saturating keeps the hash deterministic
+        // even for a longer one.
         let length = u16::try_from(part.len()).unwrap_or(u16::MAX);
         [out[start - 2], out[start - 1]] = length.to_be_bytes();
         out[start..end].copy_from_slice(part.as_bytes());
@@ -112,8 +116,8 @@ fn join(parts: &[&str], out: &mut [u8]) -> Option<usize> {
     Some(end)
 }
 
-/// An execution's ID, written `<customer hash>-<slot hash>-<run>` with 16 hex digits per hash. The hashes only locate a
-/// record; its keys are then compared in full.
+/// An execution's ID, written `<customer hash>-<slot hash>-<run>` with 16 hex digits per hash. The
+/// hashes only locate a record; its keys are then compared in full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ExecutionId {
     /// [`customer_hash`].
@@ -149,7 +153,8 @@ impl ExecutionId {
     }
 }
 
-/// The original customer key and run number of an execution that a merge has moved. Its ID is still computed from them.
+/// The original customer key and run number of an execution that a merge has moved. Its ID is still
+/// computed from them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     /// The customer key.

@@ -1,5 +1,5 @@
-//! Parses phone numbers as people and messaging APIs write them. Country-specific dialling rules are in the `engine`
-//! crate.
+//! Parses phone numbers as people and messaging APIs write them. Country-specific dialling rules
+//! are in the `engine` crate.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -53,7 +53,8 @@ impl Phone {
         }
     }
 
-    /// Finds the numbers in a text such as `Mobile: 07700 900123 / 020 7946 0958`. Digits inside a word or token don't count.
+    /// Finds the numbers in a text such as `Mobile: 07700 900123 / 020 7946 0958`. Digits inside a
+    /// word or token don't count.
     pub fn find_all(text: &str) -> Vec<Phone> {
         if let Some(phone) = Phone::read(text) {
             return vec![phone];
@@ -135,7 +136,8 @@ fn is_punctuation(c: char) -> bool {
     is_invisible(c) || "-.()/\u{2212}".contains(c) || ('\u{2010}'..='\u{2015}').contains(&c)
 }
 
-/// Whether a character is whitespace or invisible, like the direction marks in numbers copied from an address book.
+/// Whether a character is whitespace or invisible, like the direction marks in numbers copied from
+/// an address book.
 fn is_invisible(c: char) -> bool {
     c.is_whitespace()
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')

@@ -32,15 +32,16 @@ pub fn is_placeholder(name: &str, value: &str) -> bool {
         || (name == "email" && !value.contains('@') && !is_hash(value))
 }
 
-/// Whether a value is a placeholder such as `null` or `0`. With linking on, these are refused even as a signal's only
-/// identifier.
+/// Whether a value is a placeholder such as `null` or `0`. With linking on, these are refused even
+/// as a signal's only identifier.
 pub(crate) fn is_empty_word(value: &str) -> bool {
     let value = bare(value);
     value.bytes().all(|b| matches!(b, b'0' | b'-'))
         || (EMPTY_WORDS.iter()).any(|word| word.eq_ignore_ascii_case(value))
 }
 
-/// Whether a value looks like a digest in hexadecimal or Base64, which some applications send in place of an address.
+/// Whether a value looks like a digest in hexadecimal or Base64, which some applications send in
+/// place of an address.
 fn is_hash(value: &str) -> bool {
     let digest = value.rsplit(':').next().unwrap_or(value);
     let is_digit = |b: u8| b.is_ascii_alphanumeric() || b"+/=-_".contains(&b);

@@ -1,5 +1,5 @@
-//! Reads the dates, numbers and time zones in customers' data. Every feature uses these functions, so that a value means
-//! the same in a journey, an audience, a template and an import.
+//! Reads the dates, numbers and time zones in customers' data. Every feature uses these functions,
+//! so that a value means the same in a journey, an audience, a template and an import.
 
 mod date;
 mod spelled;
@@ -17,7 +17,8 @@ pub use zone::{
 };
 pub(crate) use zone::{shifted_instant, sources_of, upcoming_instant};
 
-/// Reads a number, or text that is one, such as `150.00`. Returns a [`Value::Int`] or a [`Value::Double`].
+/// Reads a number, or text that is one, such as `150.00`. Returns a [`Value::Int`] or a
+/// [`Value::Double`].
 ///
 /// Text with a comma or a currency is not a number, because `1,500` has two meanings.
 pub fn number(value: &Value) -> Option<Value> {
@@ -41,8 +42,9 @@ pub fn boolean(text: &str) -> Option<bool> {
     (is("true") || is("false")).then(|| is("true"))
 }
 
-/// Which release's rules are used to parse dates and numbers. An upgrade must not start a journey or move a timer, so
-/// the earlier rules apply below feature level 10, and afterwards to the visits that were already in progress.
+/// Which release's rules are used to parse dates and numbers. An upgrade must not start a journey
+/// or move a timer, so the earlier rules apply below feature level 10, and afterwards to the visits
+/// that were already in progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Rules {
     /// The rules of 0.3.0.
@@ -53,7 +55,8 @@ pub enum Rules {
 }
 
 impl Rules {
-    /// Reads a point in time. A local time is in `zone`, and a day stands for its first instant there.
+    /// Reads a point in time. A local time is in `zone`, and a day stands for its first instant
+    /// there.
     ///
     /// # Errors
     /// The value is not a date, is ambiguous or has no year.
@@ -76,7 +79,8 @@ impl Rules {
         }
     }
 
-    /// Like [`Rules::time`], but a whole number that is not a plausible date is read as seconds, as in `timestamp(0)`.
+    /// Like [`Rules::time`], but a whole number that is not a plausible date is read as seconds, as
+    /// in `timestamp(0)`.
     ///
     /// # Errors
     /// As [`Rules::time`].

@@ -1,7 +1,8 @@
 //! Decodes the reasons that events and receipts store as text.
 //!
-//! These formats have no field for a code, and replicas and clients of earlier releases read the same words, so they must
-//! never change. Write them with the constants here, and branch only on the decoded value.
+//! These formats have no field for a code, and replicas and clients of earlier releases read the
+//! same words, so they must never change. Write them with the constants here, and branch only on
+//! the decoded value.
 
 pub(crate) const HISTORY_IMPORT: &str = "history import";
 pub(crate) const CANCELLED: &str = "cancelled: the customer ";
@@ -39,7 +40,8 @@ pub enum Reason<'a> {
     TimePassed,
     /// The journey itself cancelled a task.
     Cancelled,
-    /// An expression could not be evaluated. Holds the incident's message, starting at the expression.
+    /// An expression could not be evaluated. Holds the incident's message, starting at the
+    /// expression.
     Uncomputable(&'a str),
     /// The live execution with this ID has yet to react to an imported signal.
     AwaitsWake(&'a str),
@@ -77,8 +79,8 @@ impl Reason<'_> {
     }
 }
 
-/// Whether a receipt's note reports an identity conflict. This is separate from [`Reason::of`] because the note starts
-/// with an identifier that the sender chose, so it has no fixed prefix.
+/// Whether a receipt's note reports an identity conflict. This is separate from [`Reason::of`]
+/// because the note starts with an identifier that the sender chose, so it has no fixed prefix.
 pub fn is_not_linked(note: &str) -> bool {
     note.contains(NOT_LINKED)
 }

@@ -31,22 +31,25 @@ pub struct Signal {
     pub data: BTreeMap<String, Value>,
     /// Attributes to merge into the customer record.
     pub attributes: BTreeMap<String, Value>,
-    /// Whether the signal is imported history, which is decided as of its own time and causes no actions.
+    /// Whether the signal is imported history, which is decided as of its own time and causes no
+    /// actions.
     pub history: bool,
     /// The signal's trace context, which is passed on to the actions that it causes.
     pub trace: Option<TraceParent>,
-    /// When the signal's email address and phone number were known to be current, if the sender says so.
+    /// When the signal's email address and phone number were known to be current, if the sender
+    /// says so.
     pub address_time: Option<Time>,
 }
 
 pub use crate::data::reason::AWAITS_WAKE;
 
-/// The signal type with which a customer import sets attributes. Journeys cannot name it, and are not notified of the
-/// audience changes that it causes.
+/// The signal type with which a customer import sets attributes. Journeys cannot name it, and are
+/// not notified of the audience changes that it causes.
 pub const IMPORTED: &str = "customer.imported";
 /// The only source that may use [`IMPORTED`].
 pub const IMPORT_SOURCE: &str = "customer-import";
-/// The type of the signal that adds a provider's bounce or complaint to a message's record. No journey receives it.
+/// The type of the signal that adds a provider's bounce or complaint to a message's record. No
+/// journey receives it.
 pub const FEEDBACK: &str = "customer.email_feedback";
 /// The only source that may use [`FEEDBACK`].
 pub const FEEDBACK_SOURCE: &str = "email-provider";

@@ -1,4 +1,5 @@
-//! The `traceparent` of [W3C Trace Context](https://www.w3.org/TR/trace-context/), which a signal passes on to its actions.
+//! The `traceparent` of [W3C Trace Context](https://www.w3.org/TR/trace-context/), which a signal
+//! passes on to its actions.
 
 use std::fmt;
 
@@ -32,7 +33,8 @@ impl TraceParent {
     /// The name of the header.
     pub const HEADER: &str = "traceparent";
 
-    /// Reads a header's value. The specification says to ignore an invalid one, so there is no error.
+    /// Reads a header's value. The specification says to ignore an invalid one, so there is no
+    /// error.
     pub fn parse(text: &str) -> Option<TraceParent> {
         if text.is_empty() {
             return None;

@@ -1,5 +1,5 @@
-//! The values of facts, variables and data: JSON's types plus times, durations and bytes. NaN and infinity are not
-//! allowed.
+//! The values of facts, variables and data: JSON's types plus times, durations and bytes. NaN and
+//! infinity are not allowed.
 
 use crate::data::time::{Span, Time};
 use std::collections::BTreeMap;
@@ -30,7 +30,8 @@ impl Value {
     /// Reads JSON: whole numbers must fit 64 bits, all others are doubles.
     ///
     /// # Errors
-    /// The input is not valid JSON, has an integer that is too large, or nests deeper than [`MAX_JSON_DEPTH`].
+    /// The input is not valid JSON, has an integer that is too large, or nests deeper than
+    /// [`MAX_JSON_DEPTH`].
     pub fn from_json(json: &[u8]) -> Result<Value, String> {
         json::read(json)
     }
@@ -72,15 +73,16 @@ impl Value {
         }
     }
 
-    /// The value as JSON: times as RFC 3339, durations as seconds (`90s`), bytes as base 64. Equal values give equal
-    /// bytes.
+    /// The value as JSON: times as RFC 3339, durations as seconds (`90s`), bytes as base 64. Equal
+    /// values give equal bytes.
     pub fn to_json(&self) -> String {
         let mut text = String::new();
         json::write(self, &mut text);
         text
     }
 
-    /// Formats the value for display: strings unchanged, null as an empty string, and lists and maps as JSON.
+    /// Formats the value for display: strings unchanged, null as an empty string, and lists and
+    /// maps as JSON.
     pub fn to_text(&self) -> String {
         match self {
             Value::Null => String::new(),

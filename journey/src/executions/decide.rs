@@ -1,5 +1,6 @@
-//! Decides which events one input causes in one execution. The rules run in the order given under "How a signal is
-//! processed" in docs/reference/language.md. The caller passes in the time and must commit the events before acting on them.
+//! Decides which events one input causes in one execution. The rules run in the order given under
+//! "How a signal is processed" in docs/reference/language.md. The caller passes in the time and
+//! must commit the events before acting on them.
 
 mod action;
 mod all;
@@ -56,8 +57,8 @@ use std::fmt;
 pub enum Input<'a> {
     /// A signal that has passed deduplication.
     Signal(&'a Signal),
-    /// A signal for another execution changed the customer record. Only rules that need no signal are evaluated, and there
-    /// are no events if none applies.
+    /// A signal for another execution changed the customer record. Only rules that need no signal
+    /// are evaluated, and there are no events if none applies.
     Customer,
     /// A timer came due. It is ignored if it has been cancelled or rescheduled, or is not due yet.
     Timer {
@@ -66,7 +67,8 @@ pub enum Input<'a> {
         place: &'a str,
         round: u32,
     },
-    /// An attempt at an action ended. The result of an attempt that is not the current one changes nothing.
+    /// An attempt at an action ended. The result of an attempt that is not the current one changes
+    /// nothing.
     ActionResult {
         /// The number of the event that created the action.
         action: u64,
@@ -75,8 +77,8 @@ pub enum Input<'a> {
         result: AttemptResult,
     },
     Command(&'a Command),
-    /// Processes one signal or timer that was queued during a hold. If none is left, re-evaluates the conditions, which
-    /// is also how an execution reacts to imported history.
+    /// Processes one signal or timer that was queued during a hold. If none is left, re-evaluates
+    /// the conditions, which is also how an execution reacts to imported history.
     Release,
 }
 
@@ -100,7 +102,8 @@ pub enum AttemptResult {
         /// When the next attempt is due.
         next: Time,
     },
-    /// The receiver is temporarily unavailable. The action is retried, and this attempt is not counted.
+    /// The receiver is temporarily unavailable. The action is retried, and this attempt is not
+    /// counted.
     Deferred {
         error: String,
         /// When the next attempt is due.
@@ -139,7 +142,8 @@ pub enum CommandKind {
         /// Whether to also run the actions of the transition that leads to that stage.
         run_actions: bool,
     },
-    /// Moves the execution to another version. This needs both versions, so [`migrate()`] decides it.
+    /// Moves the execution to another version. This needs both versions, so [`migrate()`] decides
+    /// it.
     Migrate(Box<Migration>),
     /// Suspends the execution until it is resumed.
     Hold,
@@ -152,7 +156,8 @@ pub enum CommandKind {
     RetryAction {
         /// The number of the event that created the action.
         action: u64,
-        /// Whether to use a new idempotency key, in case the receiver has recorded the old one as processed.
+        /// Whether to use a new idempotency key, in case the receiver has recorded the old one as
+        /// processed.
         new_key: bool,
     },
     /// Abandons a failed action.
@@ -207,7 +212,8 @@ impl CommandKind {
         }
     }
 
-    /// Whether the command is allowed on an ended execution, because it affects only an action or an incident.
+    /// Whether the command is allowed on an ended execution, because it affects only an action or
+    /// an incident.
     pub fn may_follow_the_end(&self) -> bool {
         match self {
             CommandKind::RetryAction { .. }
@@ -237,9 +243,11 @@ pub struct Moment {
     pub gate: Gate,
     /// The cluster's feature level. Events that need a higher level are never emitted.
     pub level: u32,
-    /// Whether the input is imported history, which is decided as of `occurred` and causes no actions.
+    /// Whether the input is imported history, which is decided as of `occurred` and causes no
+    /// actions.
     pub history: bool,
-    /// Whether the input is a signal that was [queued](crate::customers::waiting) while its journey was paused.
+    /// Whether the input is a signal that was [queued](crate::customers::waiting) while its journey
+    /// was paused.
     pub waited: bool,
     /// The trace context of the signal that is being decided.
     pub trace: Option<TraceParent>,
@@ -270,12 +278,14 @@ impl Moment {
         }
     }
 
-    /// The moment for firing a timer that [`crate::executions::owed::next_replay`] found due by `until`.
+    /// The moment for firing a timer that [`crate::executions::owed::next_replay`] found due by
+    /// `until`.
     pub fn replay(until: Time, at: Time) -> Moment {
         Moment { occurred: until.min(at), history: true, ..Moment::now(at) }
     }
 
-    /// The time that the rules treat as now: the processing time or, for imported history, the event time.
+    /// The time that the rules treat as now: the processing time or, for imported history, the
+    /// event time.
     pub fn clock(&self) -> Time {
         if self.history { self.occurred.min(self.at) } else { self.at }
     }
@@ -288,7 +298,8 @@ pub enum Gate {
     Open,
     /// The journey is deactivated with `hold`.
     Held,
-    /// The journey is deactivated with `drop`. This is like `Held`, except that signals are refused instead of queued.
+    /// The journey is deactivated with `drop`. This is like `Held`, except that signals are refused
+    /// instead of queued.
     Dropped,
 }
 
@@ -307,8 +318,9 @@ impl Refusal {
 
 /// Decides one input on one execution.
 ///
-/// A signal always produces events, unless the execution has ended. There are none for a stale timer, the result of a
-/// superseded attempt, a customer change that triggers nothing, or a release with nothing to do.
+/// A signal always produces events, unless the execution has ended. There are none for a stale
+/// timer, the result of a superseded attempt, a customer change that triggers nothing, or a release
+/// with nothing to do.
 ///
 /// # Errors
 /// The input is a command that cannot be carried out. Other inputs never fail.
@@ -322,7 +334,8 @@ pub fn decide(
     decide_and_evolve(compiled, state, customer, input, moment).map(|(events, _)| events)
 }
 
-/// Like [`decide`], but also returns the state that the events lead to, which deciding has already computed.
+/// Like [`decide`], but also returns the state that the events lead to, which deciding has already
+/// computed.
 ///
 /// # Errors
 /// As [`decide`].
@@ -347,7 +360,8 @@ pub fn decide_and_evolve(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
-    // Unrendered actions may render now: the value they lacked may be an action's result, or may have arrived during a hold.
+    // Unrendered actions may render now: the value they lacked may be an action's result, or may
+    // have arrived during a hold.
     let supplies =
         |event: &Event| matches!(event.what, EventKind::Fact { .. } | EventKind::Resumed { .. });
     if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
@@ -369,27 +383,30 @@ pub(crate) struct DecisionBuilder<'a> {
     level: u32,
     /// Set while imported history is being processed. `at` is then the historical time.
     replay: Option<Replay>,
-    /// Whether conditions need re-evaluating, because a value has changed or the execution has moved.
+    /// Whether conditions need re-evaluating, because a value has changed or the execution has
+    /// moved.
     unsettled: bool,
     /// The value of a fact or variable changed in this decision.
     changed: bool,
     /// Whether the current signal may have changed customer data that the journey reads.
     customer_new: bool,
-    /// Set when the customer changes during a hold. Timers that are already queued came due before the change, so they must not
-    /// be rescheduled.
+    /// Set when the customer changes during a hold. Timers that are already queued came due before
+    /// the change, so they must not be rescheduled.
     due_stays: bool,
     /// Whether a timer is firing, so that an execution which ends now counts as timed out.
     by_timer: bool,
     /// See [`Moment::waited`].
     waited: bool,
     quiet_exit: Option<Box<departed::QuietExit>>,
-    /// Set for an entry and for an operator's move or retry, which go ahead even if the customer has left an audience.
+    /// Set for an entry and for an operator's move or retry, which go ahead even if the customer
+    /// has left an audience.
     ignores_departures: bool,
     /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
 
-/// An expression could not be evaluated. The incident has been recorded, and this input causes no move.
+/// An expression could not be evaluated. The incident has been recorded, and this input causes no
+/// move.
 pub(crate) struct EvaluationFailed;
 
 impl<'a> DecisionBuilder<'a> {
@@ -445,7 +462,8 @@ impl<'a> DecisionBuilder<'a> {
 
     fn complete(&mut self) {
         self.exit_if_departed();
-        // An input that produced no events must leave the execution untouched, so skip the cleanup below.
+        // An input that produced no events must leave the execution untouched, so skip the cleanup
+        // below.
         if self.events.is_empty() {
             return;
         }
@@ -476,7 +494,8 @@ impl<'a> DecisionBuilder<'a> {
         Scope { signal, customer: self.customer, execution: Some(&self.state), now: self.at }
     }
 
-    /// Whether all the conditions are true. An unknown result counts as false, and an error raises an incident.
+    /// Whether all the conditions are true. An unknown result counts as false, and an error raises
+    /// an incident.
     pub(crate) fn holds(
         &mut self,
         place: &str,
@@ -499,7 +518,8 @@ impl<'a> DecisionBuilder<'a> {
         Ok(true)
     }
 
-    /// Whether a new input must be queued, because the execution or its journey is held or earlier inputs are still waiting.
+    /// Whether a new input must be queued, because the execution or its journey is held or earlier
+    /// inputs are still waiting.
     pub(crate) fn must_wait(&self) -> bool {
         self.state.status == Status::Held || self.gate != Gate::Open || self.state.has_waiting()
     }

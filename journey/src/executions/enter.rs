@@ -32,8 +32,9 @@ pub fn enter(
     start(compiled, first, customer, signal, moment)
 }
 
-/// The events of a new execution: the signal sets facts and variables, the first visit starts, and transitions that need
-/// no signal follow. The signal does not fire transitions that name it. There are no events if the stage does not exist.
+/// The events of a new execution: the signal sets facts and variables, the first visit starts, and
+/// transitions that need no signal follow. The signal does not fire transitions that name it. There
+/// are no events if the stage does not exist.
 pub fn start(
     compiled: &Compiled,
     start: Start,

@@ -1,5 +1,5 @@
-//! The closed set of events that can occur in an execution. Events record the past and are never rejected. Stored
-//! events must stay readable, so add variants but never edit them.
+//! The closed set of events that can occur in an execution. Events record the past and are never
+//! rejected. Stored events must stay readable, so add variants but never edit them.
 
 use crate::data::identifier::Origin;
 use crate::data::signal::{Identifier, Signal};
@@ -39,12 +39,14 @@ pub enum EventKind {
     },
     /// A fact was set.
     Fact {
-        /// The fact's dotted path, such as `Books.Invoice.Status`; see [`crate::language::compiled::FactPath`].
+        /// The fact's dotted path, such as `Books.Invoice.Status`; see
+        /// [`crate::language::compiled::FactPath`].
         path: String,
         value: Value,
         /// Whether the value differs from the one before.
         changed: bool,
-        /// The fact's event time, if it predates the execution. Otherwise the event's own time applies.
+        /// The fact's event time, if it predates the execution. Otherwise the event's own time
+        /// applies.
         occurred: Option<Time>,
     },
     /// A variable was set.
@@ -66,8 +68,8 @@ pub enum EventKind {
         /// The index of the signal's type in the pattern.
         step: u32,
     },
-    /// An `all`, `sequence` or `absent` trigger's progress was discarded, because its `within` window closed or it had recorded
-    /// too many signals.
+    /// An `all`, `sequence` or `absent` trigger's progress was discarded, because its `within`
+    /// window closed or it had recorded too many signals.
     Forgotten {
         /// The transition's path in the journey definition.
         place: String,
@@ -89,8 +91,8 @@ pub enum EventKind {
         /// The transition's path in the journey definition.
         place: String,
     },
-    /// A timer was removed without firing, because the date of its reminder or `at` trigger has changed or been
-    /// cleared.
+    /// A timer was removed without firing, because the date of its reminder or `at` trigger has
+    /// changed or been cleared.
     TimerCancelled {
         /// The visit that the timer belonged to.
         visit: u32,
@@ -111,7 +113,8 @@ pub enum EventKind {
     Attempted {
         /// The number of the event that created the action.
         action: u64,
-        /// The number of attempts used so far. A deferred or postponed attempt does not increase it.
+        /// The number of attempts used so far. A deferred or postponed attempt does not increase
+        /// it.
         attempt: u32,
         error: String,
         /// When the next attempt is due.
@@ -141,7 +144,8 @@ pub enum EventKind {
         /// The goal's stage; `None` below feature level 9.
         stage: Option<String>,
     },
-    /// The customer reached an experiment's goal in time, which counts as a success for their group.
+    /// The customer reached an experiment's goal in time, which counts as a success for their
+    /// group.
     Credited {
         /// The split's name.
         split: String,
@@ -151,12 +155,14 @@ pub enum EventKind {
     },
     /// The execution took over from another execution that a merge ended.
     Inherited(Box<Inherited>),
-    /// Timestamps that a wrong clock left in the future were moved back to this event's time. Corrected timers follow.
+    /// Timestamps that a wrong clock left in the future were moved back to this event's time.
+    /// Corrected timers follow.
     TimeRepaired {
         /// Replaces [`crate::executions::execution::Execution::patterns`].
         patterns: BTreeMap<String, Vec<RecentSignal>>,
     },
-    /// An action could not be rendered. It is kept as a failed action, whose number is this event's.
+    /// An action could not be rendered. It is kept as a failed action, whose number is this
+    /// event's.
     Unrendered {
         /// The action, without a recipient or body.
         action: Action,
@@ -186,7 +192,8 @@ pub enum EventKind {
         /// Set if the incident was cleared manually, rather than because its cause went away.
         by: Option<By>,
     },
-    /// A failed action gets a new series of attempts. An action that was never rendered is replaced by the action that follows.
+    /// A failed action gets a new series of attempts. An action that was never rendered is replaced
+    /// by the action that follows.
     Retried {
         /// The number of the event that created the action.
         action: u64,
@@ -243,24 +250,26 @@ pub enum EventKind {
         outcome: Option<String>,
         /// Set if an operator ended the execution.
         by: Option<By>,
-        /// Whether a timer ended the execution before it converted or reached its goal; `None` below feature level 9.
+        /// Whether a timer ended the execution before it converted or reached its goal; `None`
+        /// below feature level 9.
         lapsed: Option<bool>,
     },
 }
 
-/// The state that an execution inherits in a merge, apart from facts, variables and queued signals, which have their
-/// own events.
+/// The state that an execution inherits in a merge, apart from facts, variables and queued signals,
+/// which have their own events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inherited {
     /// The customer key and run under which the other execution began.
     pub from: Origin,
-    /// The other execution's assignments, which are added to [`crate::executions::execution::Execution::experiments`].
+    /// The other execution's assignments, which are added to
+    /// [`crate::executions::execution::Execution::experiments`].
     pub experiments: Vec<Assigned>,
-    /// Trigger progress that replaces entries of [`crate::executions::execution::Execution::patterns`]. Those triggers' timers are
-    /// cancelled.
+    /// Trigger progress that replaces entries of
+    /// [`crate::executions::execution::Execution::patterns`]. Those triggers' timers are cancelled.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// The true event times of the inherited queued signals. Set only if an imported row causes the merge and predates
-    /// one of them, because `SignalWaits` then caps their times at the row's.
+    /// The true event times of the inherited queued signals. Set only if an imported row causes the
+    /// merge and predates one of them, because `SignalWaits` then caps their times at the row's.
     pub signal_times: Vec<Time>,
 }
 
@@ -271,7 +280,8 @@ pub struct By {
     pub reason: String,
 }
 
-/// The cause of a move. `place` is the path of the transition, deadline or split group in the journey definition.
+/// The cause of a move. `place` is the path of the transition, deadline or split group in the
+/// journey definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A transition taken by a signal.
@@ -314,8 +324,9 @@ pub struct Action {
     pub body: Vec<u8>,
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
-    /// Part of the idempotency key. A restored execution reuses event numbers, and this distinguishes its new actions from
-    /// earlier actions with the same numbers. `None` below feature level 8.
+    /// Part of the idempotency key. A restored execution reuses event numbers, and this
+    /// distinguishes its new actions from earlier actions with the same numbers. `None` below
+    /// feature level 8.
     pub fingerprint: Option<u64>,
     /// The trace context of the signal that caused the action. `None` below feature level 9.
     pub trace: Option<Box<TraceParent>>,

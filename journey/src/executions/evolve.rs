@@ -1,5 +1,5 @@
-//! Applies an event to a state. The function is total and reads no definition, clock or expression, so every replica
-//! derives the same state from the same events, whatever its version.
+//! Applies an event to a state. The function is total and reads no definition, clock or expression,
+//! so every replica derives the same state from the same events, whatever its version.
 
 use crate::data::time::Time;
 use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind};
@@ -167,8 +167,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::GoalReached { within, stage } => {
             state.goal = Some(event.occurred);
-            // `stage` is set only from feature level 9. Older events must produce the same state as before, so they leave
-            // `goal_in_time` unset.
+            // `stage` is set only from feature level 9. Older events must produce the same state as
+            // before, so they leave `goal_in_time` unset.
             state.goal_in_time = stage.is_some().then_some(*within);
         }
         EventKind::Credited { split, group, version } => {
@@ -245,7 +245,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::SignalWaits(signal) => {
             let mut signal = (**signal).clone();
-            // A signal keeps its event time while it waits. That time is earlier than this event's only for a signal inherited in a merge.
+            // A signal keeps its event time while it waits. That time is earlier than this event's
+            // only for a signal inherited in a merge.
             let time = signal.time.unwrap_or(event.occurred);
             signal.time = Some(time.min(event.occurred));
             state.waiting.push(signal);
@@ -281,8 +282,8 @@ fn arm(state: &mut Execution, timer: &Timer) {
 }
 
 fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
-    // Actions have a fingerprint only from feature level 8. Older events must produce the same state as before, so they
-    // leave `decided` unset.
+    // Actions have a fingerprint only from feature level 8. Older events must produce the same
+    // state as before, so they leave `decided` unset.
     let is_ordered = action.kind.has_endpoint() && action.fingerprint.is_some();
     state.owed.push(Owed {
         number,
@@ -315,7 +316,8 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
     }
 }
 
-/// Makes a failed action pending again. It is reinserted in event order, so it still runs before the later actions in its list.
+/// Makes a failed action pending again. It is reinserted in event order, so it still runs before
+/// the later actions in its list.
 fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);
@@ -348,7 +350,8 @@ fn resolve(state: &mut Execution) {
     }
 }
 
-/// Orders the waiting signals of two merged runs by time. A waiting timer stays behind every signal that came before it.
+/// Orders the waiting signals of two merged runs by time. A waiting timer stays behind every signal
+/// that came before it.
 fn interleave_queues(state: &mut Execution) {
     for timer in state.timers.iter_mut().filter(|timer| timer.waits) {
         let ahead = state.waiting.iter().take(timer.behind as usize);

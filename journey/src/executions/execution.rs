@@ -49,7 +49,8 @@ pub struct Execution {
     pub instance: Option<String>,
     /// The run number in the current customer's record, which a merge can change.
     pub run: u32,
-    /// The execution's original customer key and run number, if a merge moved it to another customer.
+    /// The execution's original customer key and run number, if a merge moved it to another
+    /// customer.
     pub origin: Option<Box<Origin>>,
     /// The number of the next event.
     pub next: u64,
@@ -60,31 +61,35 @@ pub struct Execution {
     pub ended: Option<Stamp>,
     /// The current (or last) visit.
     pub visit: Visit,
-    /// The facts that the journey mentions, by path, and the internal [notes](crate::executions::notes).
+    /// The facts that the journey mentions, by path, and the internal
+    /// [notes](crate::executions::notes).
     pub facts: BTreeMap<String, Fact>,
     pub vars: BTreeMap<String, Value>,
     /// The values stored by transitions' `keep`, by name.
     pub kept: BTreeMap<String, Value>,
-    /// The signals that each `all`, `sequence` or `absent` trigger has seen in this visit, by the transition's place.
-    /// Also holds markers, such as for timers that have fired.
+    /// The signals that each `all`, `sequence` or `absent` trigger has seen in this visit, by the
+    /// transition's place. Also holds markers, such as for timers that have fired.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
     /// Armed timers, in the order they were armed.
     pub timers: Vec<Timer>,
     /// Pending actions, in order.
     pub owed: Vec<Owed>,
-    /// Failed actions that have not been retried or skipped, oldest first; at most [`crate::limits::FAILED_ACTIONS`]. They
-    /// keep an ended execution in memory until someone resolves them.
+    /// Failed actions that have not been retried or skipped, oldest first; at most
+    /// [`crate::limits::FAILED_ACTIONS`]. They keep an ended execution in memory until someone
+    /// resolves them.
     pub failed: Vec<Failed>,
     /// A stage deadline of the current visit has passed.
     pub overdue: bool,
     /// Whether the current visit has lasted longer than `stalled_after`.
     pub stalled: bool,
-    /// The latest unresolved incident. It is cleared manually, by an override, or when its cause goes away. For a failed
-    /// action, that is when every failed action has been retried successfully or skipped.
+    /// The latest unresolved incident. It is cleared manually, by an override, or when its cause
+    /// goes away. For a failed action, that is when every failed action has been retried
+    /// successfully or skipped.
     pub incident: Option<Incident>,
     /// When the goal was reached, whether in time or late.
     pub goal: Option<Time>,
-    /// Whether the goal was reached within its window. `None` until it is reached, and if that was below feature level 9.
+    /// Whether the goal was reached within its window. `None` until it is reached, and if that was
+    /// below feature level 9.
     pub goal_in_time: Option<bool>,
     /// The customer's group in each experiment whose results include this run.
     pub experiments: Vec<Assigned>,
@@ -121,7 +126,8 @@ impl Execution {
         self.run == run && self.journey == journey && self.instance == *instance
     }
 
-    /// Whether the execution can still move, or has pending or failed actions. A server keeps only such executions in memory.
+    /// Whether the execution can still move, or has pending or failed actions. A server keeps only
+    /// such executions in memory.
     pub fn is_unsettled(&self) -> bool {
         !self.is_ended() || !self.owed.is_empty() || !self.failed.is_empty()
     }
@@ -132,8 +138,8 @@ impl Execution {
         self.waiting.len() < crate::limits::WAITING_SIGNALS && size <= crate::limits::WAITING_BYTES
     }
 
-    /// Sets or removes the value of [`ROUND`], on a copy of the state that is only used to evaluate expressions. The path of
-    /// a real fact has at least two segments, so it cannot clash with one.
+    /// Sets or removes the value of [`ROUND`], on a copy of the state that is only used to evaluate
+    /// expressions. The path of a real fact has at least two segments, so it cannot clash with one.
     pub(crate) fn set_round(&mut self, round: Option<u32>) {
         let Some(round) = round else {
             self.facts.remove(ROUND);
@@ -198,22 +204,24 @@ pub enum TimerKind {
 /// An armed timer. Its identity is (visit, place, round).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timer {
-    /// The visit that the timer belongs to; 0 for a timer of the whole execution. A timer of an earlier visit is stale.
+    /// The visit that the timer belongs to; 0 for a timer of the whole execution. A timer of an
+    /// earlier visit is stale.
     pub visit: u32,
     pub kind: TimerKind,
     /// The path, in the journey definition, of the rule that armed the timer.
     pub place: String,
     /// When the timer is due (processing time).
     pub due: Time,
-    /// The round of a repeat, or the position in a reminder's `by`. Other timers start at 1, and count up when
-    /// restarted.
+    /// The round of a repeat, or the position in a reminder's `by`. Other timers start at 1, and
+    /// count up when restarted.
     pub round: u32,
     /// Whether the timer came due during a hold, and fires on release.
     pub waits: bool,
     /// The number of queued signals that must be released before this timer; 0 unless `waits`.
     pub behind: u32,
-    /// Set if imported history armed the timer and it was already overdue: the past time at which it fires, without actions. The
-    /// scheduler never fires such a timer; see [`crate::executions::owed::next_replay`].
+    /// Set if imported history armed the timer and it was already overdue: the past time at which
+    /// it fires, without actions. The scheduler never fires such a timer; see
+    /// [`crate::executions::owed::next_replay`].
     pub replay_at: Option<Time>,
 }
 
@@ -222,7 +230,8 @@ pub struct Timer {
 pub struct Owed {
     /// The number of the event that created the action.
     pub number: u64,
-    /// The event number in the action's idempotency key. Equals `number` unless a manual retry asked for a new key.
+    /// The event number in the action's idempotency key. Equals `number` unless a manual retry
+    /// asked for a new key.
     pub key: u64,
     pub action: Action,
     /// The total number of failed attempts.
@@ -231,14 +240,16 @@ pub struct Owed {
     pub before: u32,
     /// When the next attempt is due; `None` means immediately.
     pub next: Option<Time>,
-    /// When an action for an endpoint was created. Used to keep updates to one external record in order across
-    /// executions. `None` for other kinds, after a manual retry, and below feature level 8.
+    /// When an action for an endpoint was created. Used to keep updates to one external record in
+    /// order across executions. `None` for other kinds, after a manual retry, and below feature
+    /// level 8.
     pub decided: Option<Time>,
     /// When a frequency cap first postponed the action.
     pub postponed: Option<Time>,
     /// The assignee, if the action is a task.
     pub claimed: Option<String>,
-    /// The version and visit in which the action was created, if the execution has been migrated since.
+    /// The version and visit in which the action was created, if the execution has been migrated
+    /// since.
     pub carried: Option<Box<Carried>>,
 }
 
@@ -258,9 +269,11 @@ pub struct Unrendered {
 /// An action that has failed and will not be retried automatically.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Failed {
-    /// The number of the event that created the action. Commands identify the action by this number.
+    /// The number of the event that created the action. Commands identify the action by this
+    /// number.
     pub number: u64,
-    /// The event number in the action's idempotency key. Equals `number` unless a manual retry asked for a new key.
+    /// The event number in the action's idempotency key. Equals `number` unless a manual retry
+    /// asked for a new key.
     pub key: u64,
     pub action: Action,
     /// The total number of attempts.
@@ -269,7 +282,8 @@ pub struct Failed {
     pub error: String,
     /// When the action failed (processing time).
     pub at: Time,
-    /// The version and visit in which the action was created, if the execution has been migrated since.
+    /// The version and visit in which the action was created, if the execution has been migrated
+    /// since.
     pub carried: Option<Box<Carried>>,
     /// Set if the action could not be rendered, so that a retry must render it first.
     pub unrendered: Option<Box<Unrendered>>,

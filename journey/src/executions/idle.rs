@@ -1,5 +1,5 @@
-//! The state of `idle` triggers. Each has one timer, and a [note](crate::executions::notes) of the last activity, from which that
-//! timer counts.
+//! The state of `idle` triggers. Each has one timer, and a [note](crate::executions::notes) of the
+//! last activity, from which that timer counts.
 
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
@@ -31,13 +31,14 @@ impl Compiled {
     }
 }
 
-/// When the current period of the `idle` trigger at `place` began: at the last activity, or else the start of the
-/// visit.
+/// When the current period of the `idle` trigger at `place` began: at the last activity, or else
+/// the start of the visit.
 pub(crate) fn since(state: &Execution, place: &str) -> Time {
     state.last_activity(place).unwrap_or(state.visit.began.at)
 }
 
-/// The due time of a trigger's timer, if imported history left the timer overdue and it has yet to be replayed.
+/// The due time of a trigger's timer, if imported history left the timer overdue and it has yet to
+/// be replayed.
 pub(crate) fn overdue_since(state: &Execution, way: &Transition) -> Option<Time> {
     let timer = state.timers.iter().find(|timer| timer.place == way.place)?;
     timer.replay_at.and(Some(timer.due))

@@ -1,5 +1,6 @@
-//! Moves a running execution to another version of its journey. [`crate::executions::decide::migrate`] makes the decision, and
-//! docs/journeys/versions.md describes the rules.
+//! Moves a running execution to another version of its journey.
+//! [`crate::executions::decide::migrate`] makes the decision, and docs/journeys/versions.md
+//! describes the rules.
 
 pub(crate) mod backfill;
 mod carried;
@@ -33,8 +34,8 @@ pub struct Migration {
     pub to: u32,
     /// The new names of stages. Any other stage maps to the stage of the same name.
     pub stages: BTreeMap<String, String>,
-    /// Whether to reschedule timers as if the execution had always been on the new version. Otherwise pending timers
-    /// keep their due times, and new ones count from now.
+    /// Whether to reschedule timers as if the execution had always been on the new version.
+    /// Otherwise pending timers keep their due times, and new ones count from now.
     pub recompute: bool,
     /// The percentage of customers to migrate; 0 for all.
     pub share: u32,
@@ -50,8 +51,8 @@ pub struct Versions<'a> {
     pub new: &'a Compiled,
 }
 
-/// The event that records a migration. It replaces every part of the state that refers to a position in the journey's
-/// definition.
+/// The event that records a migration. It replaces every part of the state that refers to a
+/// position in the journey's definition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Migrated {
     /// The previous version.
@@ -68,13 +69,15 @@ pub struct Migrated {
     pub timers: Vec<Timer>,
     /// Replaces [`Execution::patterns`].
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// The progress that is kept for reminders and for `all` and `idle` triggers. The rest is removed.
+    /// The progress that is kept for reminders and for `all` and `idle` triggers. The rest is
+    /// removed.
     pub notes: Vec<MovedNote>,
     /// Replaces [`Execution::overdue`].
     pub overdue: bool,
     /// Replaces [`Execution::stalled`].
     pub stalled: bool,
-    /// The new names of the stages that were renamed. Empty below feature level 9, like `repeats` and `actions`.
+    /// The new names of the stages that were renamed. Empty below feature level 9, like `repeats`
+    /// and `actions`.
     pub stages: BTreeMap<String, String>,
     /// The new place of each repeat that has a pending action, by its previous place.
     pub repeats: BTreeMap<String, String>,
@@ -91,7 +94,8 @@ impl Migrated {
     }
 }
 
-/// The [progress](crate::executions::notes::Progress) of a reminder or trigger, carried over to its place in the new version.
+/// The [progress](crate::executions::notes::Progress) of a reminder or trigger, carried over to its
+/// place in the new version.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MovedNote {
     /// The place in the previous version.
@@ -103,10 +107,11 @@ pub struct MovedNote {
 }
 
 impl Migration {
-    /// Whether the migration applies to an execution: it is running on the old version, and its customer falls within the `share`
-    /// percentage.
+    /// Whether the migration applies to an execution: it is running on the old version, and its
+    /// customer falls within the `share` percentage.
     pub fn selects(&self, workspace: &str, execution: &Execution) -> bool {
-        // Use the key that the execution started with, so that a merge cannot move it into or out of the share.
+        // Use the key that the execution started with, so that a merge cannot move it into or out
+        // of the share.
         let origin = execution.origin.as_deref();
         let (key, _) = Origin::or(origin, &execution.customer, execution.run);
         !execution.is_ended()
@@ -115,7 +120,8 @@ impl Migration {
                 || is_in_share(workspace, &execution.journey, self.to, key, self.share))
     }
 
-    /// The name that a stage of the old version has in the new one, whether or not that stage exists.
+    /// The name that a stage of the old version has in the new one, whether or not that stage
+    /// exists.
     pub fn rename<'a>(&'a self, stage: &'a str) -> &'a str {
         self.stages.get(stage).map_or(stage, String::as_str)
     }
@@ -125,7 +131,8 @@ impl<'a> Versions<'a> {
     /// Checks the parts of a migration that do not depend on an execution.
     ///
     /// # Errors
-    /// The stage map names a stage that does not exist, or the versions have different instance keys.
+    /// The stage map names a stage that does not exist, or the versions have different instance
+    /// keys.
     pub fn check(&self) -> Result<(), Refusal> {
         let Migration { from, to, .. } = *self.migration;
         if from == to {

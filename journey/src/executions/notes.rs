@@ -1,7 +1,8 @@
-//! Notes: an execution's internal bookkeeping. Signals cannot set them directly, and expressions cannot read them.
+//! Notes: an execution's internal bookkeeping. Signals cannot set them directly, and expressions
+//! cannot read them.
 //!
-//! They are stored as facts, because replicas of every release apply facts in the same way. Only this module knows their
-//! paths and values, which must never change.
+//! They are stored as facts, because replicas of every release apply facts in the same way. Only
+//! this module knows their paths and values, which must never change.
 
 use crate::data::signal::Signal;
 use crate::data::time::Time;
@@ -26,19 +27,22 @@ pub enum NoteKey<'a> {
     Progress(&'a str),
     /// The number of the newest action with an `await` name.
     NewestAction(&'a str),
-    /// The number of a visit, and the stage before it. The number shows whether the note is stale, since not every journey version updates it.
+    /// The number of a visit, and the stage before it. The number shows whether the note is stale,
+    /// since not every journey version updates it.
     PreviousStage,
-    /// Whether imported history has changed the customer since the execution last tried its conditions.
+    /// Whether imported history has changed the customer since the execution last tried its
+    /// conditions.
     Wake,
     /// The arrival times of the queued signals that were sent without an event time.
     Untimed,
-    /// Marks a timer's actions as obsolete because a queued signal was about to end the stage, such as a cart reminder when the
-    /// purchase arrived while the journey was paused. Covers the actions from the event number stored in the note up to the
-    /// note's own event.
+    /// Marks a timer's actions as obsolete because a queued signal was about to end the stage, such
+    /// as a cart reminder when the purchase arrived while the journey was paused. Covers the
+    /// actions from the event number stored in the note up to the note's own event.
     Answered,
     /// Marks an execution that a public form started.
     FromForm,
-    /// A broadcast recipient's email address at enrolment, stored if their email waits for a local send time.
+    /// A broadcast recipient's email address at enrolment, stored if their email waits for a local
+    /// send time.
     EntryAddress,
 }
 
@@ -83,7 +87,8 @@ impl<'a> NoteKey<'a> {
 pub enum Progress {
     /// For an `idle` trigger: the number of a visit, and the latest activity during it.
     Active(u32, Time),
-    /// For an `all` trigger: one bit set per counted signal, showing which entries of the `all` list it matches.
+    /// For an `all` trigger: one bit set per counted signal, showing which entries of the `all`
+    /// list it matches.
     Matched(Vec<u64>),
     /// For a reminder: a date, and the rounds that have been sent for it.
     Reminded(Time, Vec<u32>),
@@ -153,13 +158,14 @@ fn number<N: TryFrom<u64>>(value: &Value) -> Option<N> {
     n.cast_unsigned().try_into().ok()
 }
 
-/// The event that restarts an `idle` trigger. It counts as a change, so the signal's receipt is `recorded`.
+/// The event that restarts an `idle` trigger. It counts as a change, so the signal's receipt is
+/// `recorded`.
 pub(crate) fn activity(place: &str, visit: u32, time: Time) -> EventKind {
     NoteKey::Progress(place).write(Progress::Active(visit, time).encode(), true, Some(time))
 }
 
-/// The event that records the event time of a variable's value. `time` must be the decision's event time, unless the
-/// value is inherited in a merge.
+/// The event that records the event time of a variable's value. `time` must be the decision's event
+/// time, unless the value is inherited in a merge.
 pub(crate) fn since(name: &str, time: Time, is_inherited: bool) -> EventKind {
     NoteKey::Since(name).write(Value::Timestamp(time), false, is_inherited.then_some(time))
 }
@@ -169,8 +175,8 @@ pub(crate) fn wake(awaits: bool) -> EventKind {
     NoteKey::Wake.write(Value::Bool(awaits), false, None)
 }
 
-/// The event that records that the last queued signal came without an event time; `None` if too many are already
-/// listed.
+/// The event that records that the last queued signal came without an event time; `None` if too
+/// many are already listed.
 pub(crate) fn untimed(state: &Execution) -> Option<EventKind> {
     let (last, earlier) = state.waiting.split_last()?;
     let marked = earlier.iter().filter(|signal| state.is_untimed(signal)).chain([last]);
@@ -213,8 +219,8 @@ impl Execution {
         self.facts.get(&key.path())
     }
 
-    /// A broadcast recipient's email address at enrolment. If the email was created straight away, no note was stored, and the
-    /// address comes from that pending email.
+    /// A broadcast recipient's email address at enrolment. If the email was created straight away,
+    /// no note was stored, and the address comes from that pending email.
     pub fn entry_address(&self) -> Option<&str> {
         match self.note(NoteKey::EntryAddress).map(|note| &note.value) {
             Some(Value::String(address)) => Some(address),
@@ -227,8 +233,8 @@ impl Execution {
         self.note(NoteKey::FromForm).is_some()
     }
 
-    /// The event time of a variable's value, if it is set. Values from the entry signal date from the start of the
-    /// execution.
+    /// The event time of a variable's value, if it is set. Values from the entry signal date from
+    /// the start of the execution.
     pub(crate) fn value_since(&self, name: &str) -> Option<Time> {
         self.vars.get(name)?;
         let note = self.note(NoteKey::Since(name));
@@ -245,7 +251,8 @@ impl Execution {
         Some(self.note(NoteKey::Progress(place))?.position)
     }
 
-    /// The time of the latest signal that restarted the `idle` trigger at `place` during this visit.
+    /// The time of the latest signal that restarted the `idle` trigger at `place` during this
+    /// visit.
     pub(crate) fn last_activity(&self, place: &str) -> Option<Time> {
         let note = self.note(NoteKey::Progress(place))?;
         let time = Progress::decode(&note.value)?.activity_in(self.visit.number)?;
@@ -278,7 +285,8 @@ impl Execution {
         self.facts.extend(moved);
     }
 
-    /// Whether a queued signal came without an event time, so that its `time` is really its arrival time.
+    /// Whether a queued signal came without an event time, so that its `time` is really its arrival
+    /// time.
     pub(crate) fn is_untimed(&self, signal: &Signal) -> bool {
         let note = self.note(NoteKey::Untimed).map(|note| &note.value);
         matches!((note, signal.time), (Some(Value::List(all)), Some(time)) if all.contains(&Value::Timestamp(time)))
@@ -302,13 +310,15 @@ impl Execution {
         (*visit == i64::from(self.visit.number)).then_some(stage)
     }
 
-    /// Whether imported history has changed the customer, and this execution has yet to try its conditions on the result.
+    /// Whether imported history has changed the customer, and this execution has yet to try its
+    /// conditions on the result.
     pub fn awaits_wake(&self) -> bool {
         let note = self.note(NoteKey::Wake);
         note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
     }
 
-    /// Whether a pending or failed action's result is ignored, because a newer action has the same `await` name.
+    /// Whether a pending or failed action's result is ignored, because a newer action has the same
+    /// `await` name.
     pub fn is_outdated(&self, number: u64) -> bool {
         let owed = self.owed.iter().map(|o| (o.number, &o.action.awaited));
         let mut all = owed.chain(self.failed.iter().map(|f| (f.number, &f.action.awaited)));
@@ -317,8 +327,8 @@ impl Execution {
         };
         match self.note(NoteKey::NewestAction(name)).map(|n| &n.value) {
             Some(Value::Int(newest)) => newest.cast_unsigned() > number,
-            // There is no such note below feature level 9, so only a newer action that is still pending or failed can
-            // be detected.
+            // There is no such note below feature level 9, so only a newer action that is still
+            // pending or failed can be detected.
             _ => all.any(|(other, awaited)| other > number && awaited.as_ref() == Some(name)),
         }
     }

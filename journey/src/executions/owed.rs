@@ -1,4 +1,5 @@
-//! Derives an execution's pending timers and actions from its state alone, without a definition or clock.
+//! Derives an execution's pending timers and actions from its state alone, without a definition or
+//! clock.
 
 use crate::data::time::Time;
 use crate::executions::execution::{Execution, Owed, Status, Timer};
@@ -17,8 +18,8 @@ pub enum Effect<'a> {
     Release,
 }
 
-/// All pending effects: timers by due time and then arming order, actions in order, and finally the release. Failed actions
-/// are not included, because they wait for a manual retry or skip.
+/// All pending effects: timers by due time and then arming order, actions in order, and finally the
+/// release. Failed actions are not included, because they wait for a manual retry or skip.
 pub fn owed(state: &Execution) -> Vec<Effect<'_>> {
     let mut timers: Vec<&Timer> = scheduled(state).collect();
     timers.sort_by_key(|t| t.due);
@@ -35,7 +36,8 @@ pub fn owes_release(state: &Execution) -> bool {
     state.status == Status::Active && state.has_waiting()
 }
 
-/// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history import.
+/// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history
+/// import.
 fn scheduled(state: &Execution) -> impl Iterator<Item = &Timer> {
     state.timers.iter().filter(|t| !t.waits && t.replay_at.is_none())
 }
@@ -50,8 +52,8 @@ pub(crate) fn first_overdue(state: &Execution) -> Option<&Timer> {
     state.timers.iter().filter(|t| t.waits).min_by_key(|t| t.due)
 }
 
-/// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it with
-/// [`crate::executions::decide::Moment::replay`].
+/// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it
+/// with [`crate::executions::decide::Moment::replay`].
 pub fn next_replay(
     state: &Execution,
     until: Time,
@@ -64,8 +66,8 @@ pub fn next_replay(
         .min_by_key(|t| t.due)
 }
 
-/// Among a customer's executions, the earliest timer that imported history left overdue and that was due by `until`. Skips timers
-/// that are queued by a hold, which fire when it ends.
+/// Among a customer's executions, the earliest timer that imported history left overdue and that
+/// was due by `until`. Skips timers that are queued by a hold, which fire when it ends.
 pub fn earliest_replay<'a>(
     executions: impl Iterator<Item = &'a Execution>,
     until: Time,
@@ -80,9 +82,9 @@ pub fn next_due(state: &Execution) -> Option<Time> {
     next_timer(state).map(|t| t.due)
 }
 
-/// The pending actions that can run now. Actions created together from one list, such as a stage's `enter`, run in sequence.
-/// Different lists, rounds and visits are independent, so a failing delivery blocks only the actions that the author put after
-/// it.
+/// The pending actions that can run now. Actions created together from one list, such as a stage's
+/// `enter`, run in sequence. Different lists, rounds and visits are independent, so a failing
+/// delivery blocks only the actions that the author put after it.
 pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
     state.owed.iter().filter(|owed| predecessors(state, owed).next().is_none())
 }
@@ -100,21 +102,22 @@ pub(crate) fn predecessors<'a>(
         .filter(move |before| is_behind(before, owed, *place))
 }
 
-/// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's actions have
-/// consecutive event numbers, but one that could not be rendered takes no number. The gap between numbers is therefore
-/// at most the gap between list positions.
+/// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's
+/// actions have consecutive event numbers, but one that could not be rendered takes no number. The
+/// gap between numbers is therefore at most the gap between list positions.
 fn is_behind(before: &Owed, owed: &Owed, place: Place<'_>) -> bool {
     // Later actions do not wait for a person to complete a task.
     if before.action.kind.goes_to(Destination::Person) {
         return false;
     }
-    // Don't wait for a postponed message, which may take days. `Screen` still keeps the messages on its channel in
-    // order.
+    // Don't wait for a postponed message, which may take days. `Screen` still keeps the messages on
+    // its channel in order.
     if before.postponed.is_some() && before.action.kind.can_be_message() {
         return false;
     }
     let distance = owed.number.saturating_sub(before.number) as usize;
-    // Compare event numbers first: that rules out most actions, which come from other decisions, without parsing their places.
+    // Compare event numbers first: that rules out most actions, which come from other decisions,
+    // without parsing their places.
     let latest = place.action().and_then(|own| own.checked_sub(distance));
     latest.is_some_and(|latest| {
         let other = Place::parse(&before.action.place);

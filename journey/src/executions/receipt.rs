@@ -1,12 +1,12 @@
-//! Derives what a signal's receipt says about one execution from the events that it caused. The engine adds the log
-//! position.
+//! Derives what a signal's receipt says about one execution from the events that it caused. The
+//! engine adds the log position.
 
 use crate::executions::event::{Event, EventKind};
 use crate::executions::execution::Status;
 use std::fmt;
 
-/// A signal's effect on one execution. The caller reports the results that apply to the whole signal, `duplicate` and
-/// `no_match`.
+/// A signal's effect on one execution. The caller reports the results that apply to the whole
+/// signal, `duplicate` and `no_match`.
 #[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum Fate {
@@ -34,8 +34,9 @@ pub enum Fate {
         /// The exit rule's `outcome`.
         outcome: Option<String>,
     },
-    /// The signal caused no move and changed no value. Receipts also use this for a signal that only advances an `all` or
-    /// `sequence` trigger or cancels an `absent` one, although the timeline gets no `Unmatched` event for it.
+    /// The signal caused no move and changed no value. Receipts also use this for a signal that
+    /// only advances an `all` or `sequence` trigger or cancels an `absent` one, although the
+    /// timeline gets no `Unmatched` event for it.
     Unmatched,
     /// The signal is queued until a hold ends.
     Held,
@@ -77,7 +78,8 @@ impl fmt::Display for Fate {
     }
 }
 
-/// Derives a signal's fate from its events in one execution. No events means that the execution had already ended.
+/// Derives a signal's fate from its events in one execution. No events means that the execution had
+/// already ended.
 pub fn fate(events: &[Event]) -> Fate {
     let mut path: Vec<&String> = Vec::new();
     let mut start = None;

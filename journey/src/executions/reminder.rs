@@ -1,7 +1,7 @@
 //! Reminders: actions that run a set time before a date, and follow that date when it moves.
 //!
-//! A reminder has one timer, for its next round. Only a round that is still ahead is ever armed, and the execution notes
-//! which rounds it has sent for the current date.
+//! A reminder has one timer, for its next round. Only a round that is still ahead is ever armed,
+//! and the execution notes which rounds it has sent for the current date.
 
 use crate::customers::customer::Customer;
 use crate::data::reading;
@@ -71,7 +71,8 @@ impl Schedule {
 
 impl Lead {
     fn due(&self, date: Time, zone: &TimeZone) -> Result<Time, Miss> {
-        // Avoid converting to local time if possible, because that is ambiguous on the night that the clocks go back.
+        // Avoid converting to local time if possible, because that is ambiguous on the night that
+        // the clocks go back.
         let day = if self.calendar.is_zero() && self.at.is_none() {
             date
         } else {
@@ -102,7 +103,8 @@ impl Reminder {
         format!("{} before {}{zone}", leads.join(", "), self.before.source)
     }
 
-    /// Computes the reminder's rounds. A date that is null or blank counts as unknown, so clearing it cancels them.
+    /// Computes the reminder's rounds. A date that is null or blank counts as unknown, so clearing
+    /// it cancels them.
     pub(crate) fn schedule(&self, base: &Base, scope: &Scope<'_>) -> Result<Schedule, Miss> {
         let zone = self.time_zone(base, scope)?;
         let value = self.before.eval_in(&zone, base, scope)?;
@@ -110,8 +112,8 @@ impl Reminder {
         if text.trim().is_empty() {
             return Err(Miss::Unknown(vec![self.before.source.clone()]));
         }
-        // The newest parsing rules are safe even for a visit from before an upgrade: only future rounds are armed, so
-        // reading the date differently does not fire past ones.
+        // The newest parsing rules are safe even for a visit from before an upgrade: only future
+        // rounds are armed, so reading the date differently does not fire past ones.
         let date = base
             .newest_rules()
             .time(&value, &zone)
@@ -121,8 +123,8 @@ impl Reminder {
             rounds.push((lead.due(date, &zone)?, round));
         }
         rounds.sort_unstable();
-        // A date without a time is read as midnight. If a round is due later on that day, expire at the end of the day
-        // instead.
+        // A date without a time is read as midnight. If a round is due later on that day, expire at
+        // the end of the day instead.
         let midnight = |days: i64| {
             let days = jiff::Span::new().days(days);
             wait::calendar(date, days, Some(civil::Time::midnight()), &zone)
@@ -166,7 +168,8 @@ impl Reminder {
     }
 }
 
-/// The reason to withdraw a reminder's pending message; `None` if it is still valid or is not from a reminder.
+/// The reason to withdraw a reminder's pending message; `None` if it is still valid or is not from
+/// a reminder.
 pub fn outdated(
     compiled: &Compiled,
     execution: &Execution,

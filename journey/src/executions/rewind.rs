@@ -1,7 +1,8 @@
 //! Moves the timestamps that a wrong clock left in the future back to the present.
 //!
-//! The true times are unknown, but cannot be later than now. A wait that is recomputed from them may therefore end
-//! late, but never early. Replicas apply these functions, so their effect must never change.
+//! The true times are unknown, but cannot be later than now. A wait that is recomputed from them
+//! may therefore end late, but never early. Replicas apply these functions, so their effect must
+//! never change.
 
 use crate::customers::contact::consent::RESUBSCRIBED_AT;
 use crate::customers::customer::Customer;
@@ -39,10 +40,12 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
     }
 }
 
-/// Caps every timestamp in a customer record at `now`, so that new signals are not ignored as older than its values.
+/// Caps every timestamp in a customer record at `now`, so that new signals are not ignored as older
+/// than its values.
 pub(crate) fn customer(record: &mut Customer, now: Time) {
     let cap = |time: &mut Time| *time = now.min(*time);
-    // Put consent just before `now`, because it would win a tie with an opt-out that is also moved to `now`.
+    // Put consent just before `now`, because it would win a tie with an opt-out that is also moved
+    // to `now`.
     if let Some(consent) = record.attributes.get_mut(RESUBSCRIBED_AT)
         && consent.occurred >= now
         && let Value::Timestamp(time) = &mut consent.value

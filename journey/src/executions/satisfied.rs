@@ -1,5 +1,6 @@
-//! Determines whether a transition is waiting only for its condition, because it has no trigger or its trigger has
-//! fired during this visit. A trigger stays satisfied even if the condition was false when it fired.
+//! Determines whether a transition is waiting only for its condition, because it has no trigger or
+//! its trigger has fired during this visit. A trigger stays satisfied even if the condition was
+//! false when it fired.
 
 use crate::data::time::Time;
 use crate::executions::execution::Execution;
@@ -8,8 +9,8 @@ use crate::language::compiled::{Stage, Transition, Trigger};
 use crate::language::expr::{Base, Miss, Scope};
 use crate::language::wait::Wait;
 
-/// The step recorded when an `absent` trigger whose `within` is computed from data times out. Step 0 means that the
-/// signal arrived.
+/// The step recorded when an `absent` trigger whose `within` is computed from data times out. Step
+/// 0 means that the signal arrived.
 pub(crate) const STAYED_AWAY: u32 = 1;
 
 /// Whether one of a stage's triggers has fired, and its transition is waiting only for `when`.
@@ -26,7 +27,8 @@ pub(crate) fn awaits_condition(
     })
 }
 
-/// Whether a transition is automatic or its trigger has fired in this visit, so that only `when` can still block it.
+/// Whether a transition is automatic or its trigger has fired in this visit, so that only `when`
+/// can still block it.
 pub(crate) fn satisfied(
     transition: &Transition,
     state: &Execution,
@@ -43,7 +45,8 @@ pub(crate) fn satisfied(
     let has_come = |due: Result<Time, Miss>| {
         due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
     };
-    // Once a wait's timer has fired, it stays over even if a change of time zone moves its due time into the future.
+    // Once a wait's timer has fired, it stays over even if a change of time zone moves its due time
+    // into the future.
     let is_over = |wait: &Wait, start: Time| {
         let due = wait.due(start, base, scope);
         (due.is_ok() && wait.follows_zone()) || has_come(due)
@@ -52,8 +55,8 @@ pub(crate) fn satisfied(
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),
         Trigger::Any(_) | Trigger::ByHand => false,
-        // Each `after` signal (step 0) can start a new period. The trigger is satisfied if any period ran out without
-        // being cancelled (step 1).
+        // Each `after` signal (step 0) can start a new period. The trigger is satisfied if any
+        // period ran out without being cancelled (step 1).
         Trigger::Absent { after: Some(_), .. } => {
             let next = seen.iter().skip(1).map(|s| Some(s.step)).chain([None]);
             seen.iter()
@@ -68,7 +71,8 @@ pub(crate) fn satisfied(
         Trigger::Idle { period, .. } => {
             is_over(period, crate::executions::idle::since(state, place))
         }
-        // A wait that is computed from data must have fired, and its date must not have moved into the future since.
+        // A wait that is computed from data must have fired, and its date must not have moved into
+        // the future since.
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);
             match wait.expression() {

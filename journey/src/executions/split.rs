@@ -8,7 +8,8 @@ use crate::language::compiled::Compiled;
 use crate::limits;
 use std::collections::BTreeMap;
 
-/// Divides customers between groups. A customer leaves a split stage in the decision that enters it.
+/// Divides customers between groups. A customer leaves a split stage in the decision that enters
+/// it.
 #[derive(Debug)]
 pub struct Split {
     /// The experiment's name, which is unique within the journey.
@@ -19,7 +20,8 @@ pub struct Split {
     pub metrics: Vec<Metric>,
 }
 
-/// A sum or count of each customer's signals since they were assigned to a group. Only reports evaluate it.
+/// A sum or count of each customer's signals since they were assigned to a group. Only reports
+/// evaluate it.
 #[derive(Clone, Debug)]
 pub struct Metric {
     /// The metric's name, which is unique within the split.
@@ -69,7 +71,8 @@ impl Split {
         self.groups.iter().filter(|group| group.share > 0)
     }
 
-    /// The group that the others are compared with: the holdout, or else the first group. Groups with a share of 0 are skipped.
+    /// The group that the others are compared with: the holdout, or else the first group. Groups
+    /// with a share of 0 are skipped.
     pub fn baseline(&self) -> Option<&Group> {
         let holdout = self.open_groups().find(|group| group.holdout);
         holdout.or_else(|| self.open_groups().next())
@@ -119,9 +122,11 @@ pub struct Assigned {
     pub group: String,
     /// The journey version that assigned the group, which determines the reporting period.
     pub version: u32,
-    /// Whether this run counts in the experiment. Only a customer's first pass does, not counting imported history.
+    /// Whether this run counts in the experiment. Only a customer's first pass does, not counting
+    /// imported history.
     pub counted: bool,
-    /// What counts as a success. `None` below feature level 9, where the run's own goal is used instead.
+    /// What counts as a success. `None` below feature level 9, where the run's own goal is used
+    /// instead.
     pub target: Option<Target>,
     /// Whether this assignment's success has been counted.
     pub credited: bool,
@@ -130,8 +135,9 @@ pub struct Assigned {
 /// The outcome that counts as a success in a journey without a goal.
 pub const CONVERTED: &str = "converted";
 
-/// The earliest event time that counts towards an experiment's goal and metrics. The split's time is rounded down to
-/// the second, because many senders do the same, and a signal just after the split would otherwise seem to precede it.
+/// The earliest event time that counts towards an experiment's goal and metrics. The split's time
+/// is rounded down to the second, because many senders do the same, and a signal just after the
+/// split would otherwise seem to precede it.
 pub fn counts_from(split: Time) -> Time {
     Time(split.0 - split.0.rem_euclid(1_000_000))
 }
@@ -193,8 +199,9 @@ impl Customer {
         self.assignments.get(&(journey.to_owned(), split.to_owned()))
     }
 
-    /// A copy of the customer with the split assignments in `events` applied, or `None` if there are none. When one signal
-    /// reaches several executions, each must see the earlier ones' assignments, or the experiment would count the customer twice.
+    /// A copy of the customer with the split assignments in `events` applied, or `None` if there
+    /// are none. When one signal reaches several executions, each must see the earlier ones'
+    /// assignments, or the experiment would count the customer twice.
     pub fn with_assignments(&self, journey: &str, events: &[Event]) -> Option<Customer> {
         let mut after: Option<Customer> = None;
         for event in events {
@@ -227,10 +234,12 @@ impl Customer {
         known.counted |= assigned.counted;
     }
 
-    /// Takes the assignments of a customer who is merged into this one. If both have passed the same split, the earlier assignment is kept.
+    /// Takes the assignments of a customer who is merged into this one. If both have passed the
+    /// same split, the earlier assignment is kept.
     pub(crate) fn absorb_assignments(&mut self, other: &Customer) {
         for (key, theirs) in &other.assignments {
-            // Don't add the other record's `merges_across`: those merges were counted when they happened.
+            // Don't add the other record's `merges_across`: those merges were counted when they
+            // happened.
             let merged = match self.assignments.get(key) {
                 None => Assignment { merges_across: 0, ..theirs.clone() },
                 Some(ours) => {

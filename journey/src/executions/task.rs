@@ -1,4 +1,5 @@
-//! Tasks for people: their outcomes, whether they are still relevant, and where completing one leads.
+//! Tasks for people: their outcomes, whether they are still relevant, and where completing one
+//! leads.
 
 use crate::customers::customer::Customer;
 use crate::data::reason::{CANCELLED, Reason};
@@ -20,14 +21,16 @@ pub(crate) const OUTCOMES: &str = "outcomes";
 /// The key that cancels a task when the customer leaves the stage.
 pub(crate) const CANCEL_ON_LEAVE: &str = "cancel_on_leave";
 
-/// The event that cancels `owed` when the customer leaves `stage`, if it is a task with `cancel_on_leave`.
+/// The event that cancels `owed` when the customer leaves `stage`, if it is a task with
+/// `cancel_on_leave`.
 pub(crate) fn cancellation(owed: &Owed, stage: &str) -> Option<EventKind> {
     let task = Task::of(&owed.action)?;
     (task.keys.get(CANCEL_ON_LEAVE) == Some(&Value::Bool(true)))
         .then(|| cancel(owed, &format!("left the stage `{stage}`")))
 }
 
-/// The event that cancels `owed` when a merge ends its execution, if it is a task that is awaited or tied to the stage.
+/// The event that cancels `owed` when a merge ends its execution, if it is a task that is awaited
+/// or tied to the stage.
 pub(crate) fn cancellation_by_merge(owed: &Owed, stage: &str) -> Option<EventKind> {
     let is_awaited = owed.action.kind.goes_to(Destination::Person) && owed.action.awaited.is_some();
     cancellation(owed, stage).or_else(|| is_awaited.then(|| cancel(owed, "was merged")))
@@ -41,7 +44,8 @@ fn cancel(owed: &Owed, why: &str) -> EventKind {
     }
 }
 
-/// Whether an outcome means that the journey cancelled a task itself, rather than a person or receiver reporting a result.
+/// Whether an outcome means that the journey cancelled a task itself, rather than a person or
+/// receiver reporting a result.
 pub fn is_cancellation(outcome: &ActionOutcome) -> bool {
     matches!(outcome, ActionOutcome::Skipped { reason } if Reason::of(reason) == Reason::Cancelled)
 }
@@ -69,8 +73,9 @@ impl<'a> Task<'a> {
         outcomes_of(self.keys.get(OUTCOMES))
     }
 
-    /// Normalises the result that a person entered. Letter case and surrounding spaces are corrected to those of the task's
-    /// outcomes or, if it has none, of the text that the journey compares the result with.
+    /// Normalises the result that a person entered. Letter case and surrounding spaces are
+    /// corrected to those of the task's outcomes or, if it has none, of the text that the journey
+    /// compares the result with.
     pub(crate) fn resolve(&self, compiled: &Compiled, given: &Value) -> Result<Value, Refusal> {
         let outcomes = self.outcomes();
         if outcomes.is_empty() {
@@ -97,16 +102,16 @@ impl<'a> Task<'a> {
         let opened = Time::parse(&self.keys.get("opened")?.to_text()).ok()?;
         let execution = execution.as_seen_by(self.action);
         let Place { stage, part, .. } = Place::parse(&self.action.place);
-        // For `enter`, `repeat` and `remind` tasks, compare stages as well as times, because the customer may have
-        // moved on in the same instant that the task was opened.
+        // For `enter`, `repeat` and `remind` tasks, compare stages as well as times, because the
+        // customer may have moved on in the same instant that the task was opened.
         let of_another_stage = matches!(part, Part::Enter | Part::Repeat(_) | Part::Remind(_))
             && stage != Some(&execution.visit.stage);
         let left = of_another_stage || opened < execution.visit.began.at;
         let Some(ended) = execution.ended else {
             return left.then(|| "customer left the stage".to_owned());
         };
-        // A task opened as the execution ended, for example by a `leave` action, is meant to be done afterwards, so the ending
-        // does not make it stale.
+        // A task opened as the execution ended, for example by a `leave` action, is meant to be
+        // done afterwards, so the ending does not make it stale.
         let cut_short = execution.status != Status::Completed && opened < ended.at;
         (left || cut_short).then(|| match &execution.outcome {
             Some(outcome) => format!("journey ended as {}", outcome.replace('_', " ")),

@@ -1,5 +1,6 @@
-//! Explains what each of an execution's transitions is waiting for, which conditions are true and which values are
-//! missing. It evaluates the same conditions as `decide`, without changing anything.
+//! Explains what each of an execution's transitions is waiting for, which conditions are true and
+//! which values are missing. It evaluates the same conditions as `decide`, without changing
+//! anything.
 
 use crate::customers::customer::Customer;
 use crate::customers::early::facts_of;
@@ -87,7 +88,8 @@ pub enum Waiting {
         kind: String,
         /// The condition on the signal, as written.
         where_: Option<String>,
-        /// The end of the window, if there is one. After that, the transition cannot fire in this visit.
+        /// The end of the window, if there is one. After that, the transition cannot fire in this
+        /// visit.
         until: Option<Time>,
     },
     /// A period without a signal of this type.
@@ -126,8 +128,8 @@ pub fn why(compiled: &Compiled, state: &Execution, customer: &Customer, now: Tim
     why_after(compiled, state, customer, now, &[])
 }
 
-/// Like [`why`], but also reports the missing facts that arrived too early, given the customer's signals from before the
-/// execution started, oldest first.
+/// Like [`why`], but also reports the missing facts that arrived too early, given the customer's
+/// signals from before the execution started, oldest first.
 pub fn why_after(
     compiled: &Compiled,
     state: &Execution,
@@ -345,8 +347,8 @@ impl Asking<'_> {
         };
         let seen = self.state.patterns.get(place);
         let saw = |step: usize| seen.is_some_and(|s| s.iter().any(|s| s.step as usize == step));
-        // An `all` or `sequence` trigger that has all its signals waits only for `when`. If `when` needs a signal to be true, it
-        // waits for another matching signal instead.
+        // An `all` or `sequence` trigger that has all its signals waits only for `when`. If `when`
+        // needs a signal to be true, it waits for another matching signal instead.
         let whole = |again: &[String]| match &transition.when {
             Some(when) if when.never_holds_without("signal") => {
                 again.iter().map(|k| signal(k, None)).collect()
@@ -465,7 +467,8 @@ impl Asking<'_> {
     }
 }
 
-/// When the `within` window of an `all` or `sequence` trigger closed; `None` if it has none or is still open.
+/// When the `within` window of an `all` or `sequence` trigger closed; `None` if it has none or is
+/// still open.
 pub(crate) fn past(waits_for: &[Waiting], now: Time) -> Option<Time> {
     waits_for.iter().find_map(|w| match w {
         Waiting::Signal { until, .. } => until.filter(|until| *until < now),

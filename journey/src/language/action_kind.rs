@@ -1,5 +1,6 @@
-//! The kinds of action and their properties. Other code never compares kinds: it asks for a property, or matches
-//! exhaustively, so that the compiler finds every place that a new kind must handle.
+//! The kinds of action and their properties. Other code never compares kinds: it asks for a
+//! property, or matches exhaustively, so that the compiler finds every place that a new kind must
+//! handle.
 
 use crate::feature::Feature;
 
@@ -42,7 +43,8 @@ pub enum ActionKind {
     Call,
 }
 
-/// Where an action is delivered. Kinds with the same destination share its queues, limits and checks.
+/// Where an action is delivered. Kinds with the same destination share its queues, limits and
+/// checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
     /// The endpoint that `to` names.
@@ -96,7 +98,8 @@ impl ActionKind {
         self.goes_to(Destination::Endpoint)
     }
 
-    /// Whether a person or worker takes the action and reports its result, instead of the server attempting it.
+    /// Whether a person or worker takes the action and reports its result, instead of the server
+    /// attempting it.
     pub fn is_work(self) -> bool {
         match self.destination() {
             Destination::Person | Destination::Worker => true,
@@ -115,7 +118,8 @@ impl ActionKind {
         }
     }
 
-    /// The feature that a cluster needs to publish a journey with this kind. A new kind needs a new feature.
+    /// The feature that a cluster needs to publish a journey with this kind. A new kind needs a new
+    /// feature.
     pub fn feature(self) -> Option<Feature> {
         match self {
             Self::Webhook | Self::Log => None,
@@ -130,7 +134,8 @@ impl ActionKind {
         }
     }
 
-    /// Whether the action sends only the value of its `body` key, and rejects unknown keys. Other kinds send all their keys.
+    /// Whether the action sends only the value of its `body` key, and rejects unknown keys. Other
+    /// kinds send all their keys.
     pub fn has_body_key(self) -> bool {
         match self {
             Self::Webhook => true,

@@ -1,5 +1,5 @@
-//! Describes the differences between two definitions of a journey. It compares the compiled forms, so it ignores
-//! comments and key order.
+//! Describes the differences between two definitions of a journey. It compares the compiled forms,
+//! so it ignores comments and key order.
 
 use crate::customers::plan::DateCounters;
 use crate::language::compiled::{Compiled, Stage};
@@ -102,8 +102,8 @@ fn shown(stage: &Stage, kind: Option<ChangeKind>, changes: Vec<Change>) -> Stage
     StageChange { stage: stage.name.clone(), title: stage.title.clone(), kind, changes }
 }
 
-/// Maps the places of transitions and deadlines in `old` to those in `new`, omitting any that were removed or lead to a
-/// different stage.
+/// Maps the places of transitions and deadlines in `old` to those in `new`, omitting any that were
+/// removed or lead to a different stage.
 pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
     let mut add = |before: Vec<Way<'_>>, after: Vec<Way<'_>>| {
@@ -139,8 +139,9 @@ type Way<'a> = (&'a str, Part);
 /// Tests whether an old part and a new part are two versions of the same thing.
 type Alike<'a> = &'a dyn Fn(&Part, &Part) -> bool;
 
-/// Finds the old counterpart of each new part. Equal parts are paired first, then those with the same first field, then the
-/// same second field. If each side has only one part, those two are paired.
+/// Finds the old counterpart of each new part. Equal parts are paired first, then those with the
+/// same first field, then the same second field. If each side has only one part, those two are
+/// paired.
 fn pairs(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
     let mut of: Vec<Option<usize>> = vec![None; new.len()];
     let alike: [Alike<'_>; 4] =

@@ -1,5 +1,5 @@
-//! Compiles a definition to a [`Compiled`] journey, reporting the location of every problem. The caller passes in the
-//! catalog's contents as [`Known`].
+//! Compiles a definition to a [`Compiled`] journey, reporting the location of every problem. The
+//! caller passes in the catalog's contents as [`Known`].
 
 mod action;
 mod audience;
@@ -47,8 +47,8 @@ pub const MAX_LISTED: usize = 64;
 
 /// The workspace's resources and settings, against which a journey is checked.
 ///
-/// Every published version is recompiled when a node starts, and its executions stall if that fails. A new check must
-/// therefore be a warning, or exempt versions that are already published.
+/// Every published version is recompiled when a node starts, and its executions stall if that
+/// fails. A new check must therefore be a warning, or exempt versions that are already published.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
     /// The names of the endpoints; `None` if the check is offline.
@@ -94,8 +94,9 @@ pub struct Checked {
 pub struct Journey;
 
 impl Journey {
-    /// Parses, validates and compiles a YAML or JSON journey on a separate thread with a large stack. A large one can take
-    /// hundreds of milliseconds, so call this when publishing or loading, never while deciding.
+    /// Parses, validates and compiles a YAML or JSON journey on a separate thread with a large
+    /// stack. A large one can take hundreds of milliseconds, so call this when publishing or
+    /// loading, never while deciding.
     ///
     /// ```
     /// use sojourn_journey::language::compile::{Journey, Known};
@@ -115,7 +116,8 @@ impl Journey {
     /// ```
     ///
     /// # Errors
-    /// Every problem found, warnings among them, in the order of the text; at least one is an error.
+    /// Every problem found, warnings among them, in the order of the text; at least one is an
+    /// error.
     pub fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
         let at_start = |message: String| {
             vec![Problem {
@@ -363,9 +365,10 @@ fn listed<T>(list: Option<&Vec<T>>) -> &[T] {
     list.map_or(&[], Vec::as_slice)
 }
 
-/// Runs `work` on a thread whose stack is large enough for the recursive parsers, given our input limits. Returns `None` if
-/// it panics or the thread cannot be spawned.
-#[allow(clippy::disallowed_methods)] // the only thread of this crate: it ends before the function returns, so nothing outside sees it
+/// Runs `work` on a thread whose stack is large enough for the recursive parsers, given our input
+/// limits. Returns `None` if it panics or the thread cannot be spawned.
+// The only thread of this crate: it ends before the function returns, so nothing outside sees it.
+#[allow(clippy::disallowed_methods)]
 pub(crate) fn on_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
     const STACK: usize = 64 * 1024 * 1024;
     std::thread::scope(|scope| {

@@ -26,7 +26,8 @@ pub struct Compiled {
     /// The journey's title, which defaults to its name.
     pub title: String,
     pub description: String,
-    /// Stages in the author's order. Executions start in the first, unless their entry rule names another.
+    /// Stages in the author's order. Executions start in the first, unless their entry rule names
+    /// another.
     pub stages: Vec<Stage>,
     /// Each stage's index in `stages`, by name.
     pub by_name: BTreeMap<String, usize>,
@@ -60,8 +61,8 @@ pub struct Compiled {
     pub facts: Facts,
     /// The features that the journey uses. Publishing requires the cluster to have all of them.
     pub features: BTreeSet<Feature>,
-    /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no signal. If not, changes to
-    /// the customer record skip this journey's executions.
+    /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no
+    /// signal. If not, changes to the customer record skip this journey's executions.
     pub wakes_on_customer: bool,
     /// Whether the journey contains Liquid tags but was compiled without Liquid, so that the tags
     /// are sent as plain text.
@@ -206,7 +207,8 @@ pub struct Transition {
     /// The expressions under `keep`, whose values are recorded when the transition is taken.
     pub keep: Vec<(String, Expression)>,
     pub actions: Vec<Action>,
-    /// Whether the transition is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
+    /// Whether the transition is the fallback for the stage's conditions. Its trigger is then
+    /// [`Trigger::Condition`], without `when`.
     pub otherwise: bool,
     /// Whether the transition has `if_past: skip`.
     pub skips_past: bool,
@@ -260,7 +262,8 @@ pub enum Trigger {
     After(Wait),
     /// A time that is computed when the visit starts, and again whenever its inputs change.
     At(Expression),
-    /// No trigger. The condition is evaluated after every move, and whenever a fact, a variable or the customer changes.
+    /// No trigger. The condition is evaluated after every move, and whenever a fact, a variable or
+    /// the customer changes.
     Condition,
     /// Only a manual move takes the transition.
     ByHand,
@@ -318,7 +321,8 @@ pub struct CompiledEntry {
     pub until: Option<EntryDate>,
     /// The rule's limit on total entries (`at_most`).
     pub cap: Option<EntryCap>,
-    /// The rule's limit on entries per day. [`Compiled::daily_cap`] gives the cap for a particular day.
+    /// The rule's limit on entries per day. [`Compiled::daily_cap`] gives the cap for a particular
+    /// day.
     pub per_day: Option<EntryCap>,
     /// The rule's schedule, if it has `date`. `on` then has the schedule's signal type.
     pub date: Option<Arc<DateRule>>,
@@ -343,7 +347,8 @@ impl CompiledEntry {
         }
     }
 
-    /// Describes `from`, `until`, `at_most` and `per_day`, each with an empty string if the rule does not have it.
+    /// Describes `from`, `until`, `at_most` and `per_day`, each with an empty string if the rule
+    /// does not have it.
     pub(crate) fn limits(&self) -> [String; 4] {
         let per_day = self.per_day.as_ref();
         [
@@ -376,8 +381,8 @@ pub struct EntryCap {
 pub struct Exit {
     /// The rule's place, such as `exit/0`.
     pub place: String,
-    /// Any of these signal types. If empty, the rule is evaluated on entry and whenever a fact, a variable or the customer
-    /// changes.
+    /// Any of these signal types. If empty, the rule is evaluated on entry and whenever a fact, a
+    /// variable or the customer changes.
     pub on: Vec<String>,
     /// A condition on the signal.
     pub where_: Option<Expression>,
@@ -399,7 +404,8 @@ pub struct Goal {
 pub struct Deadline {
     /// The deadline's place, such as `stage/offered/deadline/0` or `deadline/0`.
     pub place: String,
-    /// The time allowed, counted from the start of the visit or, for a journey deadline, the execution.
+    /// The time allowed, counted from the start of the visit or, for a journey deadline, the
+    /// execution.
     pub after: Wait,
     /// The actions to run when the deadline passes.
     pub escalate: Vec<Action>,

@@ -1,5 +1,6 @@
-//! The source form of a journey, with one type per kind of map. The reader and the JSON Schema are both derived from
-//! these types, so they cannot diverge. This module defines the keys and their types, and `compile` gives them meaning.
+//! The source form of a journey, with one type per kind of map. The reader and the JSON Schema are
+//! both derived from these types, so they cannot diverge. This module defines the keys and their
+//! types, and `compile` gives them meaning.
 
 mod read;
 mod scalar;
@@ -55,21 +56,26 @@ document! {
         "deadline" deadline: Option<Several<Deadline>>,
         /// Identifier names, in order of precedence.
         "identify_by" identify_by: Option<Vec<Slug>>,
-        /// An expression that distinguishes a customer's instances of the journey, such as an order ID.
+        /// An expression that distinguishes a customer's instances of the journey, such as an order
+        /// ID.
         "instance_key" instance_key: Option<Condition>,
         /// Whether and when a customer may enter again.
         "reentry" reentry: Option<Reentry>,
         /// The journey's default time zone, such as `Europe/Amsterdam`. Default: `UTC`.
         "zone" zone: Option<Prose>,
-        /// The language of messages to customers who have none, such as `de` or `en-GB`. Default: the workspace's.
+        /// The language of messages to customers who have none, such as `de` or `en-GB`. Default:
+        /// the workspace's.
         "language" language: Option<Prose>,
         /// The default currency of the `money` filter, such as `EUR`.
         "currency" currency: Option<Prose>,
-        /// How long before an execution starts its facts may have arrived, such as `10m`; at most 24 hours.
+        /// How long before an execution starts its facts may have arrived, such as `10m`; at most
+        /// 24 hours.
         "lookback" lookback: Option<Prose>,
-        /// The default topic of the journey's messages, such as `promotions`. The contact policy defines topics.
+        /// The default topic of the journey's messages, such as `promotions`. The contact policy
+        /// defines topics.
         "topic" topic: Option<Slug>,
-        /// The colleague who looks after the customer: an expression such as `customer.owner_email`, or an address.
+        /// The colleague who looks after the customer: an expression such as
+        /// `customer.owner_email`, or an address.
         "owner" owner: Option<Prose>,
         /// Actions that run on every move from one stage to another.
         "on_move" on_move: Option<Vec<Action>>,
@@ -97,7 +103,8 @@ document! {
 document! {
     /// A time limit for a stage or for the whole execution.
     Deadline, "a deadline" {
-        /// The time allowed, counted from entering the stage or, for a journey's deadline, from the start of the execution.
+        /// The time allowed, counted from entering the stage or, for a journey's deadline, from the
+        /// start of the execution.
         "after" after: Span,
         /// Actions that run when the deadline passes.
         "escalate" escalate: Option<Vec<Action>>,
@@ -143,7 +150,8 @@ document! {
         "offset" offset: Option<Prose>,
         /// The local time of day, such as `09:00`. Default: the date's own time.
         "at" at: Option<Prose>,
-        /// The date's time zone, or a field that has one, such as `customer.time_zone`. Default: the journey's.
+        /// The date's time zone, or a field that has one, such as `customer.time_zone`. Default:
+        /// the journey's.
         "zone" zone: Option<Prose>,
         /// A condition on the signal, such as `signal.data.amount > 100`.
         "where" where_: Option<Condition>,
@@ -157,7 +165,8 @@ document! {
         "until" until: Option<Prose>,
         /// The most entries through this rule, for all customers together; up to 100,000.
         "at_most" at_most: Option<Count>,
-        /// The most entries through this rule each day; up to 100,000. Required with `joins`, `leaves` and `date`.
+        /// The most entries through this rule each day; up to 100,000. Required with `joins`,
+        /// `leaves` and `date`.
         "per_day" per_day: Option<Count>,
     }
 }
@@ -165,7 +174,8 @@ document! {
 document! {
     /// A rule that ends an execution.
     Exit, "an exit rule" {
-        /// The signal types that trigger the rule. A rule without a trigger is checked whenever a fact, a variable or the customer changes.
+        /// The signal types that trigger the rule. A rule without a trigger is checked whenever a
+        /// fact, a variable or the customer changes.
         "on" on: Option<Several<SignalType>>,
         /// The customer joins any of these audiences.
         "joins" joins: Option<Several<Slug>>,
@@ -189,7 +199,8 @@ document! {
         "title" title: Option<Prose>,
         /// A description of the stage's purpose.
         "description" description: Option<Prose>,
-        /// The application in which this stage's work is done, such as `CRM`. It is used for display and filtering.
+        /// The application in which this stage's work is done, such as `CRM`. It is used for
+        /// display and filtering.
         "application" application: Option<Prose>,
         /// Actions that run when a customer enters the stage.
         "enter" enter: Option<Vec<Action>>,
@@ -233,7 +244,8 @@ document! {
         "on" on: Several<SignalType>,
         /// A condition that a signal must meet to count.
         "where" where_: Option<Condition>,
-        /// The amount of each signal, such as `signal.data.amount`. Without it, each signal counts as 1.
+        /// The amount of each signal, such as `signal.data.amount`. Without it, each signal counts
+        /// as 1.
         "sum" sum: Option<Condition>,
         /// How long after the assignment signals count, such as `14d`. Default: no limit.
         "within" within: Option<Prose>,
@@ -271,13 +283,16 @@ document! {
 }
 
 document! {
-    /// Actions that run a set time before a date, and follow the date when it moves. Rounds that are past are skipped.
+    /// Actions that run a set time before a date, and follow the date when it moves. Rounds that
+    /// are past are skipped.
     Reminder, "a reminder" {
         /// An expression that gives the date, such as `vars.starts`.
         "before" before: Condition,
-        /// How long before the date each round is due: `1d`, `30m`, or a map. Days and weeks keep the local time of day.
+        /// How long before the date each round is due: `1d`, `30m`, or a map. Days and weeks keep
+        /// the local time of day.
         "by" by: Several<Shorthand<Prose, Lead>>,
-        /// A time zone, or an expression that gives one, such as `vars.zone`. Default: the journey's.
+        /// A time zone, or an expression that gives one, such as `vars.zone`. Default: the
+        /// journey's.
         "zone" zone: Option<Prose>,
         /// A round is skipped unless this is true when it is due. It can read `round`.
         "when" when: Option<Condition>,
@@ -315,9 +330,11 @@ document! {
 }
 
 document! {
-    /// A reaction to at most one trigger: `on`, `all`, `sequence`, `absent`, `idle`, `after` or `at`.
+    /// A reaction to at most one trigger: `on`, `all`, `sequence`, `absent`, `idle`, `after` or
+    /// `at`.
     Transition, "a transition" {
-        /// The next stage. Without it, the actions run and the customer stays, with all timers still running.
+        /// The next stage. Without it, the actions run and the customer stays, with all timers
+        /// still running.
         "to" to: Option<Slug>,
         /// The signal types that trigger the transition. Any one of them is enough.
         "on" on: Option<Several<SignalType>>,
@@ -333,27 +350,36 @@ document! {
         "absent" absent: Option<SignalType>,
         /// The time limit for `all` or `sequence`, or the period of `absent`.
         "within" within: Option<Span>,
-        /// Fires when none of these signal types has arrived for the period in `for`. Each such signal restarts the period.
+        /// Fires when none of these signal types has arrived for the period in `for`. Each such
+        /// signal restarts the period.
         "idle" idle: Option<Several<SignalType>>,
         /// The period of `idle`, counted from the start of the visit or from the latest signal.
         "for" period: Option<Span>,
-        /// A delay, counted from entering the stage. With `absent`: the signal type that starts the period.
+        /// A delay, counted from entering the stage. With `absent`: the signal type that starts the
+        /// period.
         "after" after: Option<Span>,
         /// The time at which the transition fires, or an expression that gives it.
         "at" at: Option<Condition>,
-        /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes the transition at once.
+        /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes
+        /// the transition at once.
         "if_past" if_past: Option<Prose>,
-        /// With `at`: the time zone of a local time, or an expression such as `customer.time_zone`. Default: the journey's.
+        /// With `at`: the time zone of a local time, or an expression such as `customer.time_zone`.
+        /// Default: the journey's.
         "zone" zone: Option<Prose>,
-        /// With `at`: a time on any other day moves forward to the first of these, such as `[mon, tue]`.
+        /// With `at`: a time on any other day moves forward to the first of these, such as
+        /// `[mon, tue]`.
         "weekdays" weekdays: Option<Vec<Prose>>,
-        /// Taken when none of the stage's conditions is true, including when the values that they test are missing.
+        /// Taken when none of the stage's conditions is true, including when the values that they
+        /// test are missing.
         "otherwise" otherwise: Option<bool>,
-        /// A condition that each signal must meet to count towards the trigger, such as `signal.data.amount > 100`.
+        /// A condition that each signal must meet to count towards the trigger, such as
+        /// `signal.data.amount > 100`.
         "where" where_: Option<Condition>,
-        /// A condition on facts, variables and the customer. Without a trigger, the transition is taken as soon as this is true.
+        /// A condition on facts, variables and the customer. Without a trigger, the transition is
+        /// taken as soon as this is true.
         "when" when: Option<Condition>,
-        /// Named expressions whose values are recorded in the timeline when the transition is taken.
+        /// Named expressions whose values are recorded in the timeline when the transition is
+        /// taken.
         "keep" keep: Option<Pairs<Condition>>,
         /// Actions that run when the transition is taken.
         "do" actions: Option<Vec<Action>>,
@@ -361,8 +387,9 @@ document! {
 }
 
 document! {
-    /// A wait other than a fixed duration: a calendar period (`days` to `years`), a date (`date`), a field with an offset
-    /// (`field`), business hours (`business`), or the next of certain days of the week (`weekdays` alone).
+    /// A wait other than a fixed duration: a calendar period (`days` to `years`), a date (`date`),
+    /// a field with an offset (`field`), business hours (`business`), or the next of certain days
+    /// of the week (`weekdays` alone).
     Calendar, "a wait" {
         /// Calendar days in the wait's time zone.
         "days" days: Option<Count>,
@@ -374,7 +401,8 @@ document! {
         "years" years: Option<Count>,
         /// The date on which the wait ends, such as `2026-12-24`.
         "date" date: Option<Prose>,
-        /// An expression that gives the end of the wait, as a timestamp or as text with a date or time.
+        /// An expression that gives the end of the wait, as a timestamp or as text with a date or
+        /// time.
         "field" field: Option<Condition>,
         /// A fixed duration added to `field`; `-3d` is three days before it.
         "offset" offset: Option<Prose>,
@@ -382,13 +410,15 @@ document! {
         "business" business: Option<Prose>,
         /// The daily business hours, such as `09:00-17:00`.
         "hours" hours: Option<Prose>,
-        /// The days on which the wait may end. With `business`, the days on which business is open; by default `mon` to `fri`.
+        /// The days on which the wait may end. With `business`, the days on which business is open;
+        /// by default `mon` to `fri`.
         "weekdays" weekdays: Option<Vec<Prose>>,
         /// Dates on which business is closed.
         "holidays" holidays: Option<Vec<Prose>>,
         /// The local time of day at which the wait ends, such as `09:00`.
         "at" at: Option<Prose>,
-        /// A time zone such as `Europe/Amsterdam`, or an expression such as `customer.time_zone`. Default: the journey's.
+        /// A time zone such as `Europe/Amsterdam`, or an expression such as `customer.time_zone`.
+        /// Default: the journey's.
         "zone" zone: Option<Prose>,
     }
 }

@@ -1,7 +1,8 @@
-//! Parses YAML or JSON into a tree in which every node has a source location. `definition` interprets the keys.
+//! Parses YAML or JSON into a tree in which every node has a source location. `definition`
+//! interprets the keys.
 //!
-//! The whole tree is built before it is read, so every problem is reported and a misspelt key does not hide the
-//! problems below it.
+//! The whole tree is built before it is read, so every problem is reported and a misspelt key does
+//! not hide the problems below it.
 
 mod json;
 
@@ -118,7 +119,8 @@ impl Node {
 /// Parses a YAML or JSON document.
 ///
 /// # Errors
-/// If the text is not YAML, exceeds a limit of this module, or uses aliases, anchors or several documents.
+/// If the text is not YAML, exceeds a limit of this module, or uses aliases, anchors or several
+/// documents.
 pub fn read(text: &str) -> Result<Node, Unreadable> {
     if text.len() > MAX_BYTES {
         return Err(Unreadable {
@@ -135,7 +137,8 @@ pub fn read(text: &str) -> Result<Node, Unreadable> {
     Ok(located(tree, text))
 }
 
-/// Finds a no-break space in a line's indentation or after a colon or dash, as text copied from a web page may have.
+/// Finds a no-break space in a line's indentation or after a colon or dash, as text copied from a
+/// web page may have.
 pub fn no_break_space(text: &str) -> Option<Unreadable> {
     let is_misplaced = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
@@ -213,7 +216,8 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
     Unreadable { line, column, message: with_advice(message) }
 }
 
-/// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in a flow map.
+/// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in
+/// a flow map.
 pub fn with_advice(message: String) -> String {
     if message.contains("unsupported tag") {
         return format!("{message}; an expression that starts with `!` needs quotes");

@@ -1,6 +1,8 @@
-//! Endpoint definitions: how to authenticate, which requests the named operations make, and what their responses mean.
+//! Endpoint definitions: how to authenticate, which requests the named operations make, and what
+//! their responses mean.
 //!
-//! Everything here is a pure function. The engine sends the [`Request`] and hands back the [`Response`].
+//! Everything here is a pure function. The engine sends the [`Request`] and hands back the
+//! [`Response`].
 
 mod call;
 mod check;
@@ -53,7 +55,8 @@ pub struct Definition {
     /// The text that the definition was parsed from.
     pub source: String,
     pub auth: Option<Auth>,
-    /// The operations, in the author's order. An endpoint without any receives each action as a JSON POST.
+    /// The operations, in the author's order. An endpoint without any receives each action as a
+    /// JSON POST.
     pub operations: Vec<Operation>,
     secret_url: bool,
     has_options: bool,
@@ -62,7 +65,8 @@ pub struct Definition {
     rules: Rules,
 }
 
-/// An authentication scheme. Its secrets are [credentials](credential), which are stored apart from the definition.
+/// An authentication scheme. Its secrets are [credentials](credential), which are stored apart from
+/// the definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Auth {
     /// A token in a header.
@@ -108,7 +112,8 @@ pub struct OAuth2 {
     pub scope: Option<String>,
     /// The header that carries the access token, if it is not `Authorization`.
     pub header: Option<String>,
-    /// The word that precedes the access token. It defaults to `Bearer`, or to nothing in a custom header.
+    /// The word that precedes the access token. It defaults to `Bearer`, or to nothing in a custom
+    /// header.
     pub scheme: Option<String>,
     /// Where the token request carries the client's ID and secret.
     #[serde(default)]
@@ -157,7 +162,8 @@ pub struct Operation {
     pub method: String,
     /// The values that an action passes, in the author's order.
     pub inputs: Vec<Input>,
-    /// The input that holds a customer's address. It makes the operation a message, to which the contact policy applies.
+    /// The input that holds a customer's address. It makes the operation a message, to which the
+    /// contact policy applies.
     pub recipient: Option<String>,
     path: Text,
     query: Shape,
@@ -263,7 +269,8 @@ impl Definition {
         self.operations.iter().any(|op| op.rules.unsubscribed.is_some())
     }
 
-    /// Whether the definition needs [`Feature::EndpointOptions`](crate::feature::Feature::EndpointOptions).
+    /// Whether the definition needs
+    /// [`Feature::EndpointOptions`](crate::feature::Feature::EndpointOptions).
     pub fn has_options(&self) -> bool {
         self.has_options
     }

@@ -1,24 +1,29 @@
 //! Expressions over a signal, a customer and known facts.
 //!
-//! Expressions are written in the Common Expression Language, parsed by the `cel` crate and lowered to a tree that is
-//! evaluated here against a [`Scope`]. `cel`'s own evaluator is not used, because it has no step or memory budget,
-//! iterates over hash maps, stops at the first missing key without giving its path, and treats `has(a.b.c)` as an error
-//! when `a` is missing.
+//! Expressions are written in the Common Expression Language, parsed by the `cel` crate and lowered
+//! to a tree that is evaluated here against a [`Scope`]. `cel`'s own evaluator is not used, because
+//! it has no step or memory budget, iterates over hash maps, stops at the first missing key without
+//! giving its path, and treats `has(a.b.c)` as an error when `a` is missing.
 //!
 //! The differences from CEL mostly make it tolerant of irregular data:
 //! - a missing value is unknown, as is a field of null or an index past the end of a list;
 //! - unknown wins over an error, except where `&&`, `||`, `all` or `any` absorb both;
-//! - `has(x)` takes any expression, and is false where `x` is unknown; `any` is another name of `exists`;
-//! - an integer is promoted when combined with a double (`100 * 1.5`); there are no unsigned numbers;
-//! - a time without an offset (`timestamp("2026-03-01T09:00")`) is a local time: of the zone given as second argument,
-//!   else of the wait that the expression is in, else of the journey, else of UTC;
+//! - `has(x)` takes any expression, and is false where `x` is unknown; `any` is another name of
+//!   `exists`;
+//! - an integer is promoted when combined with a double (`100 * 1.5`); there are no unsigned
+//!   numbers;
+//! - a time without an offset (`timestamp("2026-03-01T09:00")`) is a local time: of the zone given
+//!   as second argument, else of the wait that the expression is in, else of the journey, else of
+//!   UTC;
 //! - maps are walked in the order of their keys;
-//! - macros cannot be nested, the pattern of `matches` must be a literal, and `type` is not supported.
+//! - macros cannot be nested, the pattern of `matches` must be a literal, and `type` is not
+//!   supported.
 //!
-//! Functions: `size contains startsWith endsWith matches int double string bool timestamp duration dyn`, the parts of
-//! times (`getFullYear` … `getMilliseconds`, in the time zone given, else in that of the journey), and `lowerAscii
-//! upperAscii trim replace split join substring indexOf`. `happened` asks about the customer's earlier signals, and
-//! `in_audience` about their memberships. Only an audience's own condition can use `count` and `sum`.
+//! Functions: `size contains startsWith endsWith matches int double string bool timestamp duration
+//! dyn`, the parts of times (`getFullYear` … `getMilliseconds`, in the time zone given, else in
+//! that of the journey), and `lowerAscii upperAscii trim replace split join substring indexOf`.
+//! `happened` asks about the customer's earlier signals, and `in_audience` about their memberships.
+//! Only an audience's own condition can use `count` and `sum`.
 
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, Rules};
@@ -144,7 +149,8 @@ pub struct Scope<'a> {
     /// The signal being processed, if any.
     pub signal: Option<&'a Signal>,
     pub customer: &'a Customer,
-    /// The execution: its stage, variables, facts, and results of actions (facts `action.<name>.status`).
+    /// The execution: its stage, variables, facts, and results of actions (facts
+    /// `action.<name>.status`).
     pub execution: Option<&'a Execution>,
     /// The processing time, which expressions read as `now`.
     pub now: Time,
@@ -207,8 +213,8 @@ pub struct ConditionPart {
 }
 
 impl ConditionPart {
-    /// Withdraws a result that was computed without a signal, if the part will be checked against one. Other values that are
-    /// missing stay in the result.
+    /// Withdraws a result that was computed without a signal, if the part will be checked against
+    /// one. Other values that are missing stay in the result.
     pub(crate) fn defer_to_signal(&mut self) {
         if !self.reads_signal {
             return;
@@ -243,7 +249,8 @@ pub enum Holds {
 }
 
 impl Expression {
-    /// Parses an expression. The parser is recursive, so this runs on a separate thread with a large stack.
+    /// Parses an expression. The parser is recursive, so this runs on a separate thread with a
+    /// large stack.
     ///
     /// # Errors
     /// The expression is invalid or exceeds a limit.
@@ -273,7 +280,8 @@ impl Expression {
     /// The value of the expression.
     ///
     /// # Errors
-    /// [`Miss::Unknown`] lists the missing values, and [`Miss::Error`] explains a failed evaluation.
+    /// [`Miss::Unknown`] lists the missing values, and [`Miss::Error`] explains a failed
+    /// evaluation.
     pub fn eval(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
         self.eval_in(&base.zone, base, scope)
     }
@@ -338,12 +346,14 @@ impl Expression {
         &self.found.facts
     }
 
-    /// The built-in names that the expression mentions: paths that begin with `signal`, `customer`, `vars`, `execution`, `now` or `action`.
+    /// The built-in names that the expression mentions: paths that begin with `signal`, `customer`,
+    /// `vars`, `execution`, `now` or `action`.
     pub fn builtins(&self) -> &BTreeSet<FactPath> {
         &self.found.builtins
     }
 
-    /// Whether the expression reads the built-in name. `happened` and `in_audience` read `customer`.
+    /// Whether the expression reads the built-in name. `happened` and `in_audience` read
+    /// `customer`.
     pub fn uses(&self, root: &str) -> bool {
         let mut paths = self.found.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
@@ -382,7 +392,8 @@ impl Expression {
         division::truncating(&self.node, fractional)
     }
 
-    /// Whether the expression has a pattern that needs [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
+    /// Whether the expression has a pattern that needs
+    /// [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
     pub fn needs_re2(&self) -> bool {
         self.found.needs_re2
     }
@@ -398,7 +409,8 @@ impl Expression {
         division::may_be_whole(&self.node, &BTreeSet::new())
     }
 
-    /// The bare names that are not built in. They never have a value, because a fact's path has at least two segments.
+    /// The bare names that are not built in. They never have a value, because a fact's path has at
+    /// least two segments.
     pub fn names_alone(&self) -> &BTreeSet<String> {
         &self.found.roots_alone
     }

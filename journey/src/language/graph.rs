@@ -68,7 +68,8 @@ pub fn graphviz(journey: &Compiled) -> String {
     text
 }
 
-/// Describes a trigger, such as `docs.file.uploaded or desk.ticket.closed`; empty if the transition has only a condition.
+/// Describes a trigger, such as `docs.file.uploaded or desk.ticket.closed`; empty if the transition
+/// has only a condition.
 pub(crate) fn trigger(way: &Transition) -> String {
     let within = |within: &Option<Wait>| {
         within.as_ref().map(|w| format!(" within {}", w.source)).unwrap_or_default()
@@ -234,7 +235,8 @@ fn line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
-/// Escapes a label for Mermaid, which would otherwise interpret entity codes, Markdown and HTML in it.
+/// Escapes a label for Mermaid, which would otherwise interpret entity codes, Markdown and HTML in
+/// it.
 pub fn mermaid_text(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {

@@ -1,7 +1,8 @@
 //! Finds likely mistakes in a compiled journey.
 //!
-//! Most findings are warnings, because they may be intentional. Anything that can never work is an error, such as a
-//! loop that never waits, a condition that can never be true or an action that can never run.
+//! Most findings are warnings, because they may be intentional. Anything that can never work is an
+//! error, such as a loop that never waits, a condition that can never be true or an action that can
+//! never run.
 
 mod action;
 mod audience;

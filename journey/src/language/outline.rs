@@ -1,4 +1,5 @@
-//! The fields of `execution` that come from the journey's definition: stage titles, applications, the owner and the URL.
+//! The fields of `execution` that come from the journey's definition: stage titles, applications,
+//! the owner and the URL.
 
 use crate::data::value::Value;
 use crate::executions::execution::{Execution, Fact};
@@ -127,8 +128,8 @@ impl Action {
 }
 
 impl Execution {
-    /// Adjusts a copy of the execution for rendering, so that it describes the move that an email recorded under [`MOVE`]. The
-    /// customer may have moved on by the time that the email is sent.
+    /// Adjusts a copy of the execution for rendering, so that it describes the move that an email
+    /// recorded under [`MOVE`]. The customer may have moved on by the time that the email is sent.
     #[must_use]
     #[allow(clippy::wrong_self_convention, reason = "\"as of\" is not a conversion")]
     pub fn as_of_move(mut self, carried: Option<&Value>) -> Execution {

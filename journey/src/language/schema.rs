@@ -1,5 +1,5 @@
-//! Generates the journey JSON Schema for editors, from the same types as the reader. A test keeps the committed copy up
-//! to date.
+//! Generates the journey JSON Schema for editors, from the same types as the reader. A test keeps
+//! the committed copy up to date.
 
 use schemars::Schema;
 use schemars::transform::{RecursiveTransform, Transform};
@@ -18,7 +18,8 @@ pub fn text() -> String {
         transition["allOf"] = serde_json::json!([{ "anyOf": keys }]);
     }
 
-    let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default(); // a schema has text keys only, so it is JSON
+    // A schema has text keys only, so it is JSON.
+    let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();
     text.push('\n');
     text
 }

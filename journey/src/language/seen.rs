@@ -35,7 +35,8 @@ pub struct Seen {
 /// A set of field names.
 #[derive(Clone, Debug, Default)]
 pub struct Fields {
-    /// Paths as [`crate::language::compiled::FactPath`] writes them. The parents of a path are included.
+    /// Paths as [`crate::language::compiled::FactPath`] writes them. The parents of a path are
+    /// included.
     pub paths: BTreeSet<String>,
     /// The paths whose latest value was text.
     pub texts: BTreeSet<String>,

@@ -66,8 +66,8 @@ enum Piece {
 }
 
 impl Template {
-    /// The text with every expression replaced by its value: strings as they are, times as RFC 3339, lists and maps as
-    /// JSON, null as nothing.
+    /// The text with every expression replaced by its value: strings as they are, times as RFC
+    /// 3339, lists and maps as JSON, null as nothing.
     ///
     /// # Errors
     /// As [`Expression::eval`]; all missing paths are named.
@@ -103,7 +103,8 @@ impl Template {
         if missing.is_empty() { Ok(text) } else { Err(Miss::Unknown(missing)) }
     }
 
-    /// The value of a text that is only `{{ … | json }}`, with its own type; for any other text, the rendered string.
+    /// The value of a text that is only `{{ … | json }}`, with its own type; for any other text,
+    /// the rendered string.
     ///
     /// # Errors
     /// As [`Template::render`].
@@ -150,8 +151,9 @@ impl Template {
         self.render_within(base, scope, budget).map(Value::String)
     }
 
-    /// Evaluates the expressions but keeps their values apart from the text, so that each can be escaped for the place
-    /// where it appears. A missing value is shown as it is written, and listed in [`Marked::missing`].
+    /// Evaluates the expressions but keeps their values apart from the text, so that each can be
+    /// escaped for the place where it appears. A missing value is shown as it is written, and
+    /// listed in [`Marked::missing`].
     ///
     /// # Errors
     /// An expression cannot be computed, or the result is too large.

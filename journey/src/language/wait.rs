@@ -1,6 +1,6 @@
-//! Computes due times from a journey's time specifications, such as `3d`, one month in Amsterdam, a date, a field with
-//! an offset, or sixteen business hours. It uses the time zone database compiled into the program, never the machine's,
-//! so every node computes the same instants.
+//! Computes due times from a journey's time specifications, such as `3d`, one month in Amsterdam, a
+//! date, a field with an offset, or sixteen business hours. It uses the time zone database compiled
+//! into the program, never the machine's, so every node computes the same instants.
 
 use crate::data::reading;
 use crate::data::time::{Span, Time};
@@ -26,7 +26,8 @@ pub const LONGEST_BUSINESS: Span = Span::from_seconds(10_000 * 3_600);
 /// The days of the week, as journeys write them.
 pub(crate) const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-/// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule restarts.
+/// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule
+/// restarts.
 const SKIPPED_ROUNDS: u32 = 10_000;
 
 /// The upper bound when searching for a repeat's next round. Even a one-second repeat has fewer
@@ -81,7 +82,8 @@ impl Wait {
         }
     }
 
-    /// The due time of a wait that starts at `from`. A result before `from` means that it is due immediately.
+    /// The due time of a wait that starts at `from`. A result before `from` means that it is due
+    /// immediately.
     ///
     /// # Errors
     /// A value is missing or is not a time, or the result is out of range.
@@ -160,9 +162,9 @@ impl Wait {
         self.expressions().any(|e| e.uses(root))
     }
 
-    /// The first round after both `last` and `now`, for a repeat that started at `begin`. Round `n` is `n` intervals from
-    /// `begin`, so short months and clock changes do not shift later rounds. Business hours cannot drift, and are counted
-    /// from `last`.
+    /// The first round after both `last` and `now`, for a repeat that started at `begin`. Round `n`
+    /// is `n` intervals from `begin`, so short months and clock changes do not shift later rounds.
+    /// Business hours cannot drift, and are counted from `last`.
     ///
     /// # Errors
     /// As [`Wait::due`], or the interval does not advance the time.
@@ -224,8 +226,8 @@ impl Wait {
         }
     }
 
-    /// The time before which a repeat must not fire again after a round at `last`, so that a change of time zone cannot repeat
-    /// the same day's round.
+    /// The time before which a repeat must not fire again after a round at `last`, so that a change
+    /// of time zone cannot repeat the same day's round.
     pub(crate) fn rest_after(&self, last: Time) -> Time {
         match self.kind {
             WaitKind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),

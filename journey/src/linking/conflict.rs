@@ -8,8 +8,9 @@ use crate::limits;
 impl Settings {
     /// Explains why two customers must not be merged automatically; `None` if they may be.
     ///
-    /// `ours` is the customer of the signal's strongest identifier, and `theirs` that of `connecting`, another of the
-    /// identifiers in `signal`. Pass [`Customer::new`] for an identifier that has no record yet.
+    /// `ours` is the customer of the signal's strongest identifier, and `theirs` that of
+    /// `connecting`, another of the identifiers in `signal`. Pass [`Customer::new`] for an
+    /// identifier that has no record yet.
     pub fn conflict(
         &self,
         ours: &Customer,
@@ -56,8 +57,8 @@ impl Settings {
         }
     }
 
-    /// A customer's identifiers called `name`, including the one in `signal`. Identifiers from before linking was
-    /// turned on count only if there are no others.
+    /// A customer's identifiers called `name`, including the one in `signal`. Identifiers from
+    /// before linking was turned on count only if there are no others.
     fn values<'a>(
         &self,
         customer: &'a Customer,
@@ -87,7 +88,8 @@ fn unlinked(from: &Customer, other: &Customer) -> Option<String> {
     ))
 }
 
-/// Explains why two customers do not fit into one record; `None` if they do. This also prevents a manual merge.
+/// Explains why two customers do not fit into one record; `None` if they do. This also prevents a
+/// manual merge.
 pub fn exceeds_limits(ours: &Customer, theirs: &Customer) -> Option<String> {
     let added = theirs.identifiers.iter().filter(|i| !ours.identifiers.contains(i));
     let identifiers = ours.identifiers.len() + added.count();

@@ -12,8 +12,8 @@ use crate::limits;
 use std::collections::BTreeMap;
 
 impl Customer {
-    /// Merges `other` into this customer, except for its runs. `link` describes the merge of `other`'s key. Returns the names of the
-    /// attributes and early facts that did not fit.
+    /// Merges `other` into this customer, except for its runs. `link` describes the merge of
+    /// `other`'s key. Returns the names of the attributes and early facts that did not fit.
     pub fn absorb(&mut self, other: &Customer, link: Link) -> Vec<String> {
         let mut left_out = self.absorb_attributes(other);
         left_out.extend(self.absorb_early(other));
@@ -24,7 +24,8 @@ impl Customer {
         left_out
     }
 
-    /// Removes an identifier and those that were linked through it. Returns their links, the identifier's own first.
+    /// Removes an identifier and those that were linked through it. Returns their links, the
+    /// identifier's own first.
     ///
     /// # Errors
     /// The identifier is the customer's key, or is not linked to this customer.
@@ -55,7 +56,8 @@ impl Customer {
         Ok(removed)
     }
 
-    /// The attributes that record an opt-out or consent. An unlinked identifier keeps a copy of them.
+    /// The attributes that record an opt-out or consent. An unlinked identifier keeps a copy of
+    /// them.
     pub fn consent(&self) -> BTreeMap<String, Attribute> {
         let mut kept = self.attributes.clone();
         kept.retain(|name, _| consent::is_reserved(name));
@@ -66,8 +68,9 @@ impl Customer {
         kept
     }
 
-    /// The customer that an unlinked identifier becomes, from the results of [`Customer::unlink`] and
-    /// [`Customer::consent`]. The caller restores [`Customer::forgotten`], so that no execution ID is reused.
+    /// The customer that an unlinked identifier becomes, from the results of [`Customer::unlink`]
+    /// and [`Customer::consent`]. The caller restores [`Customer::forgotten`], so that no execution
+    /// ID is reused.
     pub fn detached(
         key: Identifier,
         mut links: Vec<Link>,

@@ -5,7 +5,8 @@ use crate::customers::customer::Customer;
 use crate::data::signal::Identifier;
 
 impl Settings {
-    /// The identifiers that a customer received before linking was turned on, and that a backfill would try to link.
+    /// The identifiers that a customer received before linking was turned on, and that a backfill
+    /// would try to link.
     pub fn unlinked<'c>(&self, customer: &'c Customer) -> Vec<&'c Identifier> {
         if !self.is_linkable(&customer.key) {
             return Vec::new();

@@ -19,10 +19,11 @@ pub struct Settings {
 /// The identifiers that decide which customer a signal belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
-    /// The signal's first usable value for each name in [`Settings::names`], strongest first. Never empty.
+    /// The signal's first usable value for each name in [`Settings::names`], strongest first. Never
+    /// empty.
     pub identifiers: Vec<Identifier>,
-    /// The first usable identifier in the order sent. Without linking, the signal would go to this identifier's customer, who
-    /// therefore has any copy sent before linking was turned on.
+    /// The first usable identifier in the order sent. Without linking, the signal would go to this
+    /// identifier's customer, who therefore has any copy sent before linking was turned on.
     pub first: Identifier,
     /// A note for each identifier that was dropped.
     pub notes: Vec<String>,
@@ -32,7 +33,8 @@ impl Settings {
     /// Validates settings.
     ///
     /// # Errors
-    /// A name is invalid or repeated, `shared` or `ignored` uses a name that is not in `names`, or a limit is exceeded.
+    /// A name is invalid or repeated, `shared` or `ignored` uses a name that is not in `names`, or
+    /// a limit is exceeded.
     pub fn new(
         names: Vec<String>,
         shared: Vec<String>,
@@ -88,8 +90,8 @@ impl Settings {
         ))
     }
 
-    /// Describes how a journey's `identify_by` contradicts these settings; `None` if it uses only linked names, in the
-    /// same order.
+    /// Describes how a journey's `identify_by` contradicts these settings; `None` if it uses only
+    /// linked names, in the same order.
     pub fn differs_from(&self, identify_by: &[String]) -> Option<String> {
         let mut listed = self.names.iter();
         if identify_by.iter().all(|name| listed.any(|n| n == name)) {
@@ -110,27 +112,29 @@ impl Settings {
         self.names.iter().position(|listed| listed == name)
     }
 
-    /// Whether the identifier's name is in [`Settings::names`], but its value is a placeholder or is ignored.
+    /// Whether the identifier's name is in [`Settings::names`], but its value is a placeholder or
+    /// is ignored.
     pub fn is_junk(&self, identifier: &Identifier) -> bool {
         self.rank(&identifier.name).is_some()
             && (is_placeholder(&identifier.name, &identifier.value)
                 || self.ignored.contains(identifier))
     }
 
-    /// Whether the identifier's name is in [`Settings::names`], and its value is neither a placeholder nor ignored.
+    /// Whether the identifier's name is in [`Settings::names`], and its value is neither a
+    /// placeholder nor ignored.
     pub fn is_linkable(&self, identifier: &Identifier) -> bool {
         self.rank(&identifier.name).is_some() && !self.is_junk(identifier)
     }
 
-    /// Whether `ours` remains the customer key in a merge with `theirs`. The stronger identifier wins, and `ours` wins
-    /// a tie.
+    /// Whether `ours` remains the customer key in a merge with `theirs`. The stronger identifier
+    /// wins, and `ours` wins a tie.
     pub fn keeps_key(&self, ours: &Identifier, theirs: &Identifier) -> bool {
         let rank = |key: &Identifier| self.rank(&key.name).unwrap_or(usize::MAX);
         rank(ours) <= rank(theirs)
     }
 
-    /// Selects the identifiers to link. Returns `None` if the first identifier is not listed: the signal then belongs
-    /// to that identifier's customer and links nothing.
+    /// Selects the identifiers to link. Returns `None` if the first identifier is not listed: the
+    /// signal then belongs to that identifier's customer and links nothing.
     ///
     /// # Errors
     /// Every identifier with a listed name is a placeholder or is ignored.
@@ -155,8 +159,8 @@ impl Settings {
             }
         }
         if identifiers.is_empty() {
-            // An existing customer may have a doubtful key, such as an `email` without `@`. Let the signal reach them,
-            // but link nothing.
+            // An existing customer may have a doubtful key, such as an `email` without `@`. Let the
+            // signal reach them, but link nothing.
             let can_be_key = |i: &&Identifier| {
                 self.rank(&i.name).is_some()
                     && !is_empty_word(&i.value)
@@ -179,8 +183,8 @@ impl Settings {
         Ok(Some(Route { identifiers, first, notes }))
     }
 
-    /// Like [`Settings::route`], but also rewrites the signal's identifiers: first the selected ones, then those whose
-    /// names are not linked.
+    /// Like [`Settings::route`], but also rewrites the signal's identifiers: first the selected
+    /// ones, then those whose names are not linked.
     ///
     /// # Errors
     /// As [`Settings::route`].

@@ -1,6 +1,6 @@
-//! The order in which a journey expects signals, for comparison with customers' paths. Only signal types are used,
-//! because paths do not contain the data that conditions test. Nor do they contain audience notices or date signals, so
-//! those are assumed to be possible between any two signals.
+//! The order in which a journey expects signals, for comparison with customers' paths. Only signal
+//! types are used, because paths do not contain the data that conditions test. Nor do they contain
+//! audience notices or date signals, so those are assumed to be possible between any two signals.
 
 use crate::customers::notice::is_internal;
 use crate::language::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
@@ -65,8 +65,8 @@ fn enters(journey: &Compiled, kind: &str) -> bool {
     journey.entry.iter().flat_map(|entry| &entry.on).any(|named| named == kind)
 }
 
-/// The positions that a signal of this type can lead to, including `from` if it only advances a pattern. Empty if nothing
-/// there reacts to it.
+/// The positions that a signal of this type can lead to, including `from` if it only advances a
+/// pattern. Empty if nothing there reacts to it.
 fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPosition> {
     let first = journey
         .entry

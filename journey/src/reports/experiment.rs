@@ -1,7 +1,7 @@
 //! Compares the groups of a split with its baseline.
 //!
-//! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so people may check the
-//! report as often as they like and stop at the first winner.
+//! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so
+//! people may check the report as often as they like and stop at the first winner.
 
 pub mod metric;
 
@@ -14,8 +14,8 @@ use crate::reports::tally::{GroupTally, SplitTally};
 pub const MIN_CUSTOMERS: u64 = 100;
 /// The chance of ever finding a difference between equal groups.
 const ALPHA: f64 = 0.05;
-/// The variance of the confidence sequence's mixing distribution. This value makes the intervals tightest for
-/// differences of a few percentage points.
+/// The variance of the confidence sequence's mixing distribution. This value makes the intervals
+/// tightest for differences of a few percentage points.
 const MIXTURE_VARIANCE: f64 = 0.0004;
 /// The chi-squared values with p = 0.001, for 1 to 9 degrees of freedom.
 const CHI_SQUARED: [f64; 9] =
@@ -33,7 +33,8 @@ pub enum Measure {
         /// The goal's window, as written.
         within: Option<String>,
     },
-    /// Ending with the outcome [`crate::executions::split::CONVERTED`], in a journey without a goal.
+    /// Ending with the outcome [`crate::executions::split::CONVERTED`], in a journey without a
+    /// goal.
     Converted,
     /// Nothing: the journey had no goal, and the customers were assigned below feature level 9.
     Nothing,
@@ -132,15 +133,15 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
     if counts.groups.values().all(|g| g.customers == g.targeted) {
         return vec![(Measure::Converted, counts)];
     }
-    // Conversions were never counted for customers assigned below feature level 9. Report them separately, so that they don't
-    // look like failures.
+    // Conversions were never counted for customers assigned below feature level 9. Report them
+    // separately, so that they don't look like failures.
     let mut unmeasured = SplitTally::default();
     for (name, group) in &mut counts.groups {
         let earlier = unmeasured.groups.entry(name.clone()).or_default();
         earlier.customers = group.customers.saturating_sub(group.targeted);
         group.customers = group.targeted;
-        // Customers from before level 9 may have added goals after a migration. Cap the count, so that the rate cannot
-        // exceed 100%.
+        // Customers from before level 9 may have added goals after a migration. Cap the count, so
+        // that the rate cannot exceed 100%.
         group.goals = group.goals.min(group.targeted);
     }
     if counts.groups.values().all(|group| group.customers == 0) {
@@ -205,7 +206,8 @@ fn difference(group: GroupTally, base: GroupTally, alpha: f64) -> Difference {
     }
 }
 
-/// Half the width of the interval, for an estimate with the variance `v` and a mixture with the variance `t`.
+/// Half the width of the interval, for an estimate with the variance `v` and a mixture with the
+/// variance `t`.
 fn radius(v: f64, t: f64, alpha: f64) -> f64 {
     (v * (1.0 + v / t) * ((1.0 + t / v) / (alpha * alpha)).ln()).sqrt()
 }

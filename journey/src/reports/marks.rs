@@ -58,7 +58,8 @@ impl Conditions {
     }
 }
 
-/// Extracts a report's variables from signals. Each source is a field, such as `event.amount`, or an expression.
+/// Extracts a report's variables from signals. Each source is a field, such as `event.amount`, or
+/// an expression.
 #[derive(Debug, Default)]
 pub struct Sources {
     /// The plain fields, each with its index among all sources.
@@ -105,7 +106,8 @@ impl Sources {
         texts
     }
 
-    /// Writes the values of the fields in a signal's JSON data to `texts`, which has an entry per source.
+    /// Writes the values of the fields in a signal's JSON data to `texts`, which has an entry per
+    /// source.
     ///
     /// # Errors
     /// The data is not valid JSON.

@@ -1,8 +1,8 @@
-//! Counts customers per stage, outcomes, transitions and time in stage. The server counts during apply and `simulate`
-//! counts as it runs, and both report from these counts.
+//! Counts customers per stage, outcomes, transitions and time in stage. The server counts during
+//! apply and `simulate` counts as it runs, and both report from these counts.
 //!
-//! Tallies from different shards or versions merge by addition, so the cost of a report does not grow with the history.
-//! Time in stage uses `occurred` and includes only completed visits.
+//! Tallies from different shards or versions merge by addition, so the cost of a report does not
+//! grow with the history. Time in stage uses `occurred` and includes only completed visits.
 
 mod agreed;
 mod durations;
@@ -47,13 +47,14 @@ pub struct JourneyTally<D = Sketch> {
     pub outcomes: BTreeMap<(Status, String, String), u64>,
     /// Moves by (from, to).
     pub flows: BTreeMap<(String, String), u64>,
-    /// The moves in `flows`, broken down by the place of their transition or deadline, which is empty for a manual move. Moves
-    /// that an earlier release counted are missing.
+    /// The moves in `flows`, broken down by the place of their transition or deadline, which is
+    /// empty for a manual move. Moves that an earlier release counted are missing.
     pub ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
-    /// The part of `ways` recorded from feature level 8, which is the same on every replica. [`Self::merge`] ignores
-    /// it.
+    /// The part of `ways` recorded from feature level 8, which is the same on every replica.
+    /// [`Self::merge`] ignores it.
     pub agreed_ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
-    /// Whether the replicas have adopted the shard owner's counts for the rest of `ways`. [`Self::merge`] ignores it.
+    /// Whether the replicas have adopted the shard owner's counts for the rest of `ways`.
+    /// [`Self::merge`] ignores it.
     pub ways_settled: bool,
     /// The results of message actions, by place.
     pub messages: BTreeMap<String, MessageTally>,
@@ -216,8 +217,8 @@ impl<'a> Standing<'a> {
         }
     }
 
-    /// The duration in microseconds of the visit that this event ends. It is zero if a late signal occurred before the visit
-    /// began.
+    /// The duration in microseconds of the visit that this event ends. It is zero if a late signal
+    /// occurred before the visit began.
     fn stayed(&self, event: &Event) -> i64 {
         event.occurred.since(self.began).0.max(0)
     }
@@ -253,7 +254,8 @@ impl<D: Distribution> Tally<D> {
         total
     }
 
-    /// Counts one execution's events in a decision. `before` is its previous state, or `None` if they start it.
+    /// Counts one execution's events in a decision. `before` is its previous state, or `None` if
+    /// they start it.
     pub fn count(&mut self, workspace: &str, before: Option<&Execution>, events: &[Event]) {
         self.count_on_replica(workspace, before, events, false);
     }
@@ -274,7 +276,8 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Adds an execution that moves to this shard (`change` is 1) to its stage, or removes one that leaves it (-1).
+    /// Adds an execution that moves to this shard (`change` is 1) to its stage, or removes one that
+    /// leaves it (-1).
     pub fn transfer(&mut self, workspace: &str, execution: &Execution, change: i64) {
         if !execution.is_ended() {
             let counters = self.of(workspace, &execution.journey, execution.version);

@@ -1,4 +1,5 @@
-//! Replays customers' recorded inputs through a definition, one customer at a time and by event time.
+//! Replays customers' recorded inputs through a definition, one customer at a time and by event
+//! time.
 
 use crate::customers::audience::Audience;
 use crate::data::signal::{Identifier, Signal};
@@ -21,7 +22,8 @@ const WORKSPACE: &str = "replay";
 pub enum ReplayStep {
     /// A signal, with its time.
     Signal(Signal),
-    /// An awaited action's result. It applies only if the replayed definition also awaits that action.
+    /// An awaited action's result. It applies only if the replayed definition also awaits that
+    /// action.
     Result {
         at: Time,
         /// The action's `await` name.
@@ -93,10 +95,12 @@ impl Replay {
         self.tally.total(WORKSPACE, &self.compiled.name, 0)
     }
 
-    /// Replays a customer's inputs in time order, then advances to `now`. `stop` is checked before each timer fires.
+    /// Replays a customer's inputs in time order, then advances to `now`. `stop` is checked before
+    /// each timer fires.
     ///
     /// # Errors
-    /// The replay was stopped, loops without waiting, or lacks an audience. The customer is then not counted.
+    /// The replay was stopped, loops without waiting, or lacks an audience. The customer is then
+    /// not counted.
     pub fn customer(
         &mut self,
         steps: &[ReplayStep],
@@ -109,7 +113,8 @@ impl Replay {
             simulation.put_audience(Arc::clone(audience))?;
         }
         simulation.check_audiences()?;
-        // These signals were recorded, so the customer had a record, even if another journey created it.
+        // These signals were recorded, so the customer had a record, even if another journey
+        // created it.
         simulation.remember_everyone();
         simulation.stop_when(stop);
         simulation.watch(|happened| {
@@ -153,7 +158,8 @@ impl Replay {
     }
 }
 
-/// The stages that a customer without any data passes through, given signal types and their times in microseconds.
+/// The stages that a customer without any data passes through, given signal types and their times
+/// in microseconds.
 pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> {
     let entered: RefCell<Vec<String>> = RefCell::default();
     let mut simulation = Simulation::new([Arc::clone(compiled)], WORKSPACE);

@@ -1,7 +1,8 @@
-//! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the sandbox are built on
-//! it, and it runs the same [turn](crate::customers::turn) as a server. Actions are recorded and settled as skipped
-//! instead of being run, except for awaited actions, which wait for [`Simulation::result`], and for messages
-//! if there is an [outbox](Simulation::use_outbox).
+//! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the
+//! sandbox are built on it, and it runs the same [turn](crate::customers::turn) as a server.
+//! Actions are recorded and settled as skipped instead of being run, except for awaited actions,
+//! which wait for [`Simulation::result`], and for messages if there is an
+//! [outbox](Simulation::use_outbox).
 
 use crate::customers::customer::Customer;
 use crate::customers::plan::Catalog;
@@ -78,7 +79,8 @@ pub struct Simulation<'w> {
 }
 
 impl<'w> Simulation<'w> {
-    /// Creates an empty simulation with each journey as version 1. If two have the same name, the later one wins.
+    /// Creates an empty simulation with each journey as version 1. If two have the same name, the
+    /// later one wins.
     pub fn new(
         journeys: impl IntoIterator<Item = Arc<Compiled>>,
         workspace: &str,
@@ -117,13 +119,14 @@ impl<'w> Simulation<'w> {
         self.watcher = Some(Box::new(watcher));
     }
 
-    /// Calls `stop` before each timer fires. If it returns a reason, the clock stops for good and the reason is added to
-    /// [`Simulation::troubles`].
+    /// Calls `stop` before each timer fires. If it returns a reason, the clock stops for good and
+    /// the reason is added to [`Simulation::troubles`].
     pub fn stop_when(&mut self, stop: impl Fn() -> Option<String> + 'w) {
         self.stop = Some(Box::new(stop));
     }
 
-    /// Passes each action to `check` when it is created. An action that fails the check fails at once, with that error.
+    /// Passes each action to `check` when it is created. An action that fails the check fails at
+    /// once, with that error.
     pub fn check_actions(&mut self, check: ActionCheck<'w>) {
         self.check = Some(check);
     }
@@ -150,10 +153,12 @@ impl<'w> Simulation<'w> {
         self.clock
     }
 
-    /// Advances the clock to a signal's time, firing any due timers, and processes the signal. A signal from the past is
-    /// processed now, with its own time as `occurred`. After imported history, call [`Simulation::end_history`].
+    /// Advances the clock to a signal's time, firing any due timers, and processes the signal. A
+    /// signal from the past is processed now, with its own time as `occurred`. After imported
+    /// history, call [`Simulation::end_history`].
     ///
-    /// Signal IDs never expire here, because a server would read years of history well within its deduplication window.
+    /// Signal IDs never expire here, because a server would read years of history well within its
+    /// deduplication window.
     pub fn signal(&mut self, signal: &Signal) -> SignalOutcome {
         self.reach(signal.time);
         let outcome = self.route(signal);
@@ -267,7 +272,8 @@ impl<'w> Simulation<'w> {
         ));
     }
 
-    /// Supplies the result of the oldest pending action with this name or place. Returns whether there was one.
+    /// Supplies the result of the oldest pending action with this name or place. Returns whether
+    /// there was one.
     pub fn result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
         let is = |a: &Action| a.awaited.as_deref() == Some(action) || a.place == action;
         let mut owed = self.execution(key).into_iter().flat_map(|state| &state.owed);

@@ -1,5 +1,5 @@
-//! Runs test files for `journey test`. A test sends signals, advances time and checks stages, actions and waits in a
-//! [`Simulation`]. The caller passes in the file's text.
+//! Runs test files for `journey test`. A test sends signals, advances time and checks stages,
+//! actions and waits in a [`Simulation`]. The caller passes in the file's text.
 //!
 //! ```yaml
 //! tests:
@@ -22,7 +22,8 @@
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
 //! ```
 //!
-//! docs/journeys/journey-tests.md describes every key, including those for versions, merges, history, messages and audiences.
+//! docs/journeys/journey-tests.md describes every key, including those for versions, merges,
+//! history, messages and audiences.
 
 use crate::customers::audience::Audience;
 use crate::data::signal::{Identifier, Signal};
@@ -118,7 +119,8 @@ pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> 
     run_with(text, compiled, &setting::no_files, &[])
 }
 
-/// Like [`run`], with a way to read the files that `versions` and `audiences` name, and with further audiences.
+/// Like [`run`], with a way to read the files that `versions` and `audiences` name, and with
+/// further audiences.
 ///
 /// # Errors
 /// As [`run`].
@@ -458,8 +460,8 @@ impl<'c> TestRun<'c> {
         self.simulation.key_for(sent)?.ok_or_else(|| "`customer` is empty".to_owned())
     }
 
-    /// The execution that a step checks: the newest that its signal concerned, or else the newest overall. If the step names
-    /// an instance, only that instance is considered.
+    /// The execution that a step checks: the newest that its signal concerned, or else the newest
+    /// overall. If the step names an instance, only that instance is considered.
     fn execution(&self, step: &Step, concerned: &[Key]) -> Result<Option<&Execution>, String> {
         let customer = self.customer(step)?;
         let instance = step.expect.as_ref().and_then(|e| e.instance.as_deref());

@@ -1,4 +1,5 @@
-//! The invariants of audiences, on random conditions, signals, edits and merges. An oracle evaluates each condition from scratch.
+//! The invariants of audiences, on random conditions, signals, edits and merges. An oracle
+//! evaluates each condition from scratch.
 //!
 //! Crashes and evictions are covered by the simulations in `chaos-tests`.
 
@@ -55,7 +56,8 @@ fn perform(run: &mut Run, step: &Step) {
     run.simulation.sweep();
 }
 
-/// Compares memberships with the oracle, and counts with memberships. Returns whether anyone is a member.
+/// Compares memberships with the oracle, and counts with memberships. Returns whether anyone is a
+/// member.
 fn compare(run: &Run) -> Checked {
     let mut members: BTreeMap<String, u64> = BTreeMap::new();
     for (customer, audience) in pairs() {

@@ -1,7 +1,8 @@
 //! Property tests for interactions between features. Each property, or *law*, is checked on random
 //! journeys and operations.
 //!
-//! `SOJOURN_SEEDS=1..20001` runs other seeds. A failure is shrunk, and printed as a journey and a test file.
+//! `SOJOURN_SEEDS=1..20001` runs other seeds. A failure is shrunk, and printed as a journey and a
+//! test file.
 
 mod audiences;
 mod history;

@@ -106,7 +106,8 @@ impl Scenario {
         self.insert(random, self.steps.len(), who, what);
     }
 
-    /// Adds a step at a random position from `earliest` on, and delays the later ones by whole hours.
+    /// Adds a step at a random position from `earliest` on, and delays the later ones by whole
+    /// hours.
     pub fn insert(
         &mut self,
         random: &mut Random,

@@ -4,7 +4,8 @@ use crate::helper::{World, at, key};
 use sojourn_journey::customers::audience::{Audience, Verdict};
 use std::sync::Arc;
 
-/// The verdict for a new customer with these signals, which must not depend on when the audience is saved.
+/// The verdict for a new customer with these signals, which must not depend on when the audience is
+/// saved.
 fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static str {
     let text = format!("{{ audience: a, {keys} when: \"{when}\" }}");
     let audience = Arc::new(Audience::parse(&text).expect(when));

@@ -1,4 +1,5 @@
-//! Operators' commands (override, hold, resume and stop), and the inputs that are queued during a hold.
+//! Operators' commands (override, hold, resume and stop), and the inputs that are queued during a
+//! hold.
 
 use crate::helper::{World, check, compile, key, signal};
 use sojourn_journey::data::time::Time;

@@ -225,7 +225,8 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert!(has(&customer, "active") && has(&customer, "new"));
     assert_eq!(customer.forgotten, 8);
 
-    // A dropped run no longer prevents re-entry, and its number is not reused. A remembered run still prevents it.
+    // A dropped run no longer prevents re-entry, and its number is not reused. A remembered run
+    // still prevents it.
     let shelf = Shelf { versions: vec![compile(EACH)], live: Some(1), state: JourneyState::Active };
     let planned = |what: &str, instance: &str| {
         let what = format!(r#"{what} {{"i":"{instance}"}}"#);
@@ -235,7 +236,8 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert_eq!(planned("a.start", "1"), ["enter run 9 version 1"]);
     let known = planned("a.start", &kept);
     assert!(known[0].starts_with("refused re-entry"), "{known:?}");
-    // A signal for an ended run gets `ended` while the record has the run, and matches nothing afterwards.
+    // A signal for an ended run gets `ended` while the record has the run, and matches nothing
+    // afterwards.
     assert_eq!(planned("a.up", &kept), ["ended run 8"]);
     assert_eq!(planned("a.up", "1"), [] as [&str; 0]);
 }

@@ -9,7 +9,8 @@ const OUT: &str = r#"crm.sync attributes={"unsubscribed":"Yes"}"#;
 const SYNC: &str = r#"crm.sync attributes={"unsubscribed":false}"#;
 const CONSENT: &str = "email.subscribed";
 
-/// Whether a customer is unsubscribed after these signals, which arrive in this order and carry these times.
+/// Whether a customer is unsubscribed after these signals, which arrive in this order and carry
+/// these times.
 fn unsubscribed(mut customer: Customer, signals: &[(&str, &str)]) -> bool {
     for (time, text) in signals {
         let change = customer.change(&signal(text, "id", at(time)), at("9d"));

@@ -1,4 +1,5 @@
-//! A change to the customer re-evaluates the conditions, waits and exit rules of every execution that reads it.
+//! A change to the customer re-evaluates the conditions, waits and exit rules of every execution
+//! that reads it.
 
 use crate::helper::{Step, World, check, check_all};
 

@@ -11,7 +11,8 @@ fn journey(email: &str) -> String {
     )
 }
 
-/// The value of one key of the email for a customer with these attributes; `None` if there is no email.
+/// The value of one key of the email for a customer with these attributes; `None` if there is no
+/// email.
 fn rendered(key: &str, text: &str, attributes: &str) -> Option<String> {
     let mut world = World::new(&[&journey(&format!("{key}: |-\n            {text}"))]);
     world.step("0s", &format!("a.start attributes={attributes}"));

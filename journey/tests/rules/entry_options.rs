@@ -1,4 +1,5 @@
-//! Entry rules with a starting stage, dates and a cap. The clock starts on 5 January 2026 at 08:00 UTC.
+//! Entry rules with a starting stage, dates and a cap. The clock starts on 5 January 2026 at 08:00
+//! UTC.
 
 use crate::helper::{World, check, compile};
 use sojourn_journey::feature::Feature;

@@ -152,7 +152,8 @@ fn the_interval_of_a_metric_follows_the_formula() {
 
 #[test]
 fn daily_looks_at_revenue_rarely_find_a_false_difference() {
-    // One customer in ten buys, for an exponentially distributed amount. Both groups gain 50 customers a day for 100 days.
+    // One customer in ten buys, for an exponentially distributed amount. Both groups gain 50
+    // customers a day for 100 days.
     let finds_one = |mut seed: u64| {
         let mut groups = [Sample::default(); 2];
         (0..100).any(|_| {

@@ -1,4 +1,5 @@
-//! Expressions where CEL and RE2 prescribe the result, and the warning about divisions of whole numbers.
+//! Expressions where CEL and RE2 prescribe the result, and the warning about divisions of whole
+//! numbers.
 
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compile::{Journey, Known};
@@ -24,7 +25,8 @@ fn problems(text: &str) -> Vec<Problem> {
     Journey::compile(text, &Known::default()).map_or_else(|all| all, |checked| checked.warnings)
 }
 
-/// Runs a condition on the data `{ done: 3, lessons: 4 }`, and returns the failures of a test that expects it to hold.
+/// Runs a condition on the data `{ done: 3, lessons: 4 }`, and returns the failures of a test that
+/// expects it to hold.
 fn failures(condition: &str) -> Vec<String> {
     const TEST: &str = "
 tests:

@@ -20,8 +20,8 @@ pub const START: i64 = 1_767_600_000_000_000;
 /// A step: its time since the start, its input, the expected answer and the expected events.
 ///
 /// The input is a signal (`TYPE`, `TYPE {json}` or `TYPE {json} id=… at=-1h of=ID and=NAME:VALUE
-/// attributes={json}`), `wait`, an action's result (`done`, `failed`, `skipped`, `retry` or `defer`, followed by `ACTION`),
-/// or a command.
+/// attributes={json}`), `wait`, an action's result (`done`, `failed`, `skipped`, `retry` or
+/// `defer`, followed by `ACTION`), or a command.
 ///
 /// The commands are `hold`, `resume`, `stop OUTCOME`, `override STAGE`, `override+ STAGE` (with
 /// actions), `visit N override STAGE` and `clear` (the incident). For a failed action, given by
@@ -246,7 +246,8 @@ impl World {
         self.simulation.command(&key, &command).err().map(|r| r.text).unwrap_or_default()
     }
 
-    /// The number of the named failed action. Falls back to parsing `action` as a number, and then to 999.
+    /// The number of the named failed action. Falls back to parsing `action` as a number, and then
+    /// to 999.
     fn failed(&self, action: &str) -> u64 {
         let failed = self.execution().failed.iter();
         let mut of_name = failed

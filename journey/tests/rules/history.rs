@@ -60,7 +60,8 @@ impl Owner {
         self.runs.last().expect("an execution")
     }
 
-    /// Takes a step and returns its events: `row TIME SIGNAL`, `end`, `live SIGNAL`, `wait TIME`, `hold` or `resume`.
+    /// Takes a step and returns its events: `row TIME SIGNAL`, `end`, `live SIGNAL`, `wait TIME`,
+    /// `hold` or `resume`.
     pub fn step(&mut self, step: &str) -> String {
         let (word, rest) = step.split_once(' ').unwrap_or((step, ""));
         match word {
@@ -422,7 +423,8 @@ fn comparable(state: &Execution) -> Execution {
     state
 }
 
-/// Imports the rows `later` hours after the last of them, and compares the result with a simulation.
+/// Imports the rows `later` hours after the last of them, and compares the result with a
+/// simulation.
 fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
     let first = r#"a.start {"n":1} attributes={"tier":4}"#;
     let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);

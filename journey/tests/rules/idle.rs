@@ -1,4 +1,5 @@
-//! The trigger `idle`. Holds, merges, migrations and imports are in `tests/interactions/idle.test.yaml`.
+//! The trigger `idle`. Holds, merges, migrations and imports are in
+//! `tests/interactions/idle.test.yaml`.
 
 use crate::helper::{World, at, check, compile, key, problems, signal};
 use sojourn_journey::customers::activity::{FILTERED_TIMES, Occurrences};

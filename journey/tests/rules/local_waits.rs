@@ -1,4 +1,5 @@
-//! Waits that use the customer's time zone or end on given weekdays. The clock starts on Monday, 5 January 2026, at 08:00 UTC.
+//! Waits that use the customer's time zone or end on given weekdays. The clock starts on Monday, 5
+//! January 2026, at 08:00 UTC.
 
 use crate::helper::{at, compile, problems};
 use crate::idle::{due, journey, world};

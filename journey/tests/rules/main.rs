@@ -1,5 +1,5 @@
-//! Table-driven tests of the rules. Every statement in docs/reference/language.md about the effect of a signal, timer or command has a
-//! case here.
+//! Table-driven tests of the rules. Every statement in docs/reference/language.md about the effect
+//! of a signal, timer or command has a case here.
 
 mod actions;
 mod adoption;

@@ -92,7 +92,8 @@ fn an_older_value_is_not_a_change() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Variables and facts have the newest value, regardless of arrival order. Ties go to the last to arrive.
+    /// Variables and facts have the newest value, regardless of arrival order. Ties go to the last
+    /// to arrive.
     #[test]
     fn the_order_of_arrival_does_not_matter(values in prop::collection::vec((0..20i64, 0..4i64), 1..12)) {
         let journey = DESK.replace("instance_key: signal.data.order\n", "");

@@ -1,4 +1,5 @@
-//! `joins`, `leaves`, `in_audience` and `per_day` in journeys. The clock starts on 5 January 2026 at 08:00 UTC.
+//! `joins`, `leaves`, `in_audience` and `per_day` in journeys. The clock starts on 5 January 2026
+//! at 08:00 UTC.
 
 use crate::helper::{World, at, check, compile, problems};
 use sojourn_journey::customers::audience::{Audience, Audiences, DateEntries, Saved};
@@ -206,7 +207,8 @@ stages:
   - { stage: two, end: done }
 "#;
 
-/// Starts a journey for a member in quiet hours that end at 09:00, so that its optional email is pending.
+/// Starts a journey for a member in quiet hours that end at 09:00, so that its optional email is
+/// pending.
 fn pending(text: &str) -> World {
     let mut world = world(&[text]);
     let policy = ContactPolicy::read("quiet: [{ of: email, from: '21:00', to: '09:00' }]");

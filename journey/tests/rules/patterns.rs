@@ -95,7 +95,8 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
             ("0s", "a.start", "started one", "start one 1"),
             ("1h", "p.a", "unmatched", "saw one/0 #0"),
             ("2h", "p.b", "unmatched", "saw one/0 #1"),
-            // The pattern was completed in time, so neither another signal nor the end of the window resets it.
+            // The pattern was completed in time, so neither another signal nor the end of the
+            // window resets it.
             ("25h", "p.b", "unmatched", "unmatched p.b"),
         ];
         let text = journey(trigger, "Crm.Check.ok");

@@ -1,4 +1,5 @@
-//! Triggers with conditions: a timed trigger stays satisfied, and a signal that arrives too early is reported.
+//! Triggers with conditions: a timed trigger stays satisfied, and a signal that arrives too early
+//! is reported.
 
 use crate::helper::{World, check};
 use crate::time::stage;
@@ -102,7 +103,8 @@ fn why_says_that_a_number_came_as_a_text() {
     }
 }
 
-/// An earlier release could leave a completed pattern untaken although its condition had become true.
+/// An earlier release could leave a completed pattern untaken although its condition had become
+/// true.
 #[test]
 fn a_missed_transition_is_taken_on_the_next_signal() {
     use crate::helper::{at, compile, signal};

@@ -130,7 +130,8 @@ fn rule_4_the_first_transition_that_names_the_signal_and_holds_is_taken_once() {
         LOAN,
         &[
             ENTER,
-            // An unknown `when` counts as false rather than as an error, so the second transition is taken.
+            // An unknown `when` counts as false rather than as an error, so the second transition
+            // is taken.
             (
                 "1m",
                 r#"a.up {"n":2}"#,

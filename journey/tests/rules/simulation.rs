@@ -282,7 +282,8 @@ fn the_test_helpers_agree_on_durations() {
     assert_eq!(at("1d"), Time(START).plus(after("24h")));
 }
 
-/// The expected values come from Python's xxhash. The hash determines a customer's shard, so it must never change.
+/// The expected values come from Python's xxhash. The hash determines a customer's shard, so it
+/// must never change.
 #[test]
 fn the_hash_that_places_a_customer_never_changes() {
     let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);

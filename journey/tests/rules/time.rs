@@ -301,7 +301,8 @@ fn a_time_that_the_first_signal_gives_is_armed_once_and_stays() {
                 "started one",
                 r#"start one 1 | var due="2026-01-10T08:00:00Z" | arm one/0 4d | arm one/1 5d"#,
             ),
-            // A later signal's `due` does not replace that of the visit's first signal, but a variable is read again.
+            // A later signal's `due` does not replace that of the visit's first signal, but a
+            // variable is read again.
             (
                 "1d",
                 r#"a.x {"due":"2026-01-20T08:00:00Z","until":"2026-01-08T08:00:00Z"}"#,

@@ -28,7 +28,8 @@ fn customer(attributes: &str) -> Customer {
     customer
 }
 
-/// Brings a record up to date with an audience and a birthday rule, given the signals that history has.
+/// Brings a record up to date with an audience and a birthday rule, given the signals that history
+/// has.
 fn catch_up(customer: &mut Customer, rules: Rules, when: &str, history: &[&str]) -> Audiences {
     let text = format!("{{ audience: a, when: '{when}' }}");
     let saved = Saved {

@@ -4,7 +4,8 @@ use crate::helper::{World, check};
 use sojourn_journey::executions::why::Explanation;
 use sojourn_journey::language::expr::{Holds, Observed};
 
-/// Observes a condition for one customer. A second part that is never true keeps the execution in its stage.
+/// Observes a condition for one customer. A second part that is never true keeps the execution in
+/// its stage.
 fn observed(condition: &str) -> Observed {
     let journey = format!(
         "
@@ -86,7 +87,8 @@ fn why_does_not_call_the_values_of_a_signal_missing() {
     }
 }
 
-/// Explains a stage with one transition, after the signals `a.one` and `a.two` have failed to move the customer.
+/// Explains a stage with one transition, after the signals `a.one` and `a.two` have failed to move
+/// the customer.
 fn after_two_signals(transition: &str) -> Explanation {
     let text = format!(
         "journey: j\nentry: [{{ on: a.start }}]\nexit: [{{ when: 'signal.data.total > 90' }}]\nstages:\n  - stage: one\n    transitions: [{{ to: end, {transition} }}]\n  - {{ stage: end, end: done }}\n"

@@ -12,7 +12,8 @@ pub const ACCESS_LIST_ITEMS: usize = 64;
 pub const ACCESS_TEXT_BYTES: usize = 256;
 /// Workspace records in one cluster, including those of deleted workspaces.
 pub const WORKSPACES: usize = 1_000;
-/// Bytes of a workspace's title, of one of its allowed origins, and of each line of its company details.
+/// Bytes of a workspace's title, of one of its allowed origins, and of each line of its company
+/// details.
 pub const WORKSPACE_TEXT_BYTES: usize = 200;
 /// Lines of a company's postal address.
 pub const ADDRESS_LINES: usize = 10;
@@ -24,7 +25,8 @@ pub const SECRET_BYTES: usize = 16 << 10;
 pub const ORIGINS: usize = 100;
 /// The highest value of a quota.
 pub const QUOTA: u64 = 999_999_999_999;
-/// Backups that a node holds data for at the same time; one more ends the one that was idle longest.
+/// Backups that a node holds data for at the same time; one more ends the one that was idle
+/// longest.
 pub const BACKUPS: usize = 4;
 /// Bytes of the id and the place of a backup.
 pub const BACKUP_NAME_BYTES: usize = 8 << 10;

@@ -1,4 +1,5 @@
-//! The global allocator of every program that uses this crate. It is a crate of its own so that debug builds can optimise it.
+//! The global allocator of every program that uses this crate. It is a crate of its own so that
+//! debug builds can optimise it.
 
 mod thread_cache;
 
@@ -13,16 +14,16 @@ use std::alloc::{GlobalAlloc, Layout};
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// mimalloc. The crate of that name always requests an alignment, which doubles the cost, and few types need more than the
-/// default.
+/// mimalloc. The crate of that name always requests an alignment, which doubles the cost, and few
+/// types need more than the default.
 struct MiMalloc;
 
 /// mimalloc's `MI_MAX_ALIGN_SIZE`: a block whose size is a multiple of this is also aligned to it.
 const ALIGNED_TO: usize = 16;
 
-// SAFETY: the functions are mimalloc's own for each of these, and its blocks may be resized and freed by either kind,
-// aligned or not. Every block is allocated with its rounded size, so one from the thread's cache is large enough for each size of
-// its class, and aligned to `ALIGNED_TO`.
+// SAFETY: the functions are mimalloc's own for each of these, and its blocks may be resized and
+// freed by either kind, aligned or not. Every block is allocated with its rounded size, so one from
+// the thread's cache is large enough for each size of its class, and aligned to `ALIGNED_TO`.
 #[allow(unsafe_code)]
 unsafe impl GlobalAlloc for MiMalloc {
     #[inline]
@@ -81,7 +82,7 @@ unsafe impl GlobalAlloc for MiMalloc {
 pub fn collect() {
     // SAFETY: the cache holds blocks of mimalloc that their owners have freed.
     thread_cache::close(|block| unsafe { mi_free(block.cast()) });
-    // SAFETY: `mi_collect` takes no pointer and may be called by any thread at any time; it is `unsafe` only for being
-    // foreign. The crate has no safe wrapper for it.
+    // SAFETY: `mi_collect` takes no pointer and may be called by any thread at any time; it is
+    // `unsafe` only for being foreign. The crate has no safe wrapper for it.
     unsafe { mi_collect(true) }
 }

@@ -1,21 +1,22 @@
 //! A per-thread cache of recently freed blocks.
 //!
-//! mimalloc hands out all of a page's other free blocks before one that was just freed, so most allocations start with
-//! a cache miss. This cache reuses blocks that are still in the CPU cache. It stores only addresses and never reads or
-//! writes a block.
+//! mimalloc hands out all of a page's other free blocks before one that was just freed, so most
+//! allocations start with a cache miss. This cache reuses blocks that are still in the CPU cache.
+//! It stores only addresses and never reads or writes a block.
 
 use std::cell::Cell;
 use std::ptr::null_mut;
 
-// Sizes are rounded up to a multiple of the step, or of the large step if they exceed `SMALL`. mimalloc rounds them at least
-// as much, so this wastes nothing.
+// Sizes are rounded up to a multiple of the step, or of the large step if they exceed `SMALL`.
+// mimalloc rounds them at least as much, so this wastes nothing.
 const STEP: usize = 16;
 const LARGE_STEP: usize = 256;
 const SMALL: usize = 1 << 10;
 /// Larger blocks are not kept.
 const LARGEST: usize = 8 << 10;
 const CLASSES: usize = class(LARGEST) + 1;
-/// The capacity of each class. Applying one log entry can free a thousand small blocks. A thread holds 3 MiB at most.
+/// The capacity of each class. Applying one log entry can free a thousand small blocks. A thread
+/// holds 3 MiB at most.
 const CLASS_BYTES: usize = 32 << 10;
 
 #[derive(Default)]
@@ -70,7 +71,8 @@ pub fn keep(block: *mut u8, size: usize) -> bool {
     false
 }
 
-/// Lets this thread keep freed blocks. The cache is never freed, so the thread should last as long as the process.
+/// Lets this thread keep freed blocks. The cache is never freed, so the thread should last as long
+/// as the process.
 pub fn open() {
     OPEN.set(Some(OPEN.get().or(CLOSED.take()).unwrap_or_else(create)));
 }

@@ -1,4 +1,5 @@
-//! The allocator's cache is tested with fake addresses, so the test needs a copy that the real allocator does not use.
+//! The allocator's cache is tested with fake addresses, so the test needs a copy that the real
+//! allocator does not use.
 
 #[path = "../src/thread_cache.rs"]
 mod cache;

@@ -20,7 +20,8 @@ pub const CACHED_REPORTS: usize = 64;
 pub const CACHED_VIEWS: usize = 4;
 /// How long a node remembers that a table was too large.
 pub const TABLE_REFUSAL: std::time::Duration = std::time::Duration::from_secs(300);
-/// How long a node waits to read a table again after an error, or after meeting a node of an earlier release.
+/// How long a node waits to read a table again after an error, or after meeting a node of an
+/// earlier release.
 pub const TABLE_RETRY: std::time::Duration = std::time::Duration::from_secs(30);
 /// Rows in a page of an export.
 pub const EXPORT_PAGE_ROWS: u32 = 10_000;
@@ -38,7 +39,8 @@ pub const DASHBOARD_BYTES: usize = 64 << 10;
 pub const DASHBOARD_CARDS: usize = 50;
 /// Bytes of the computed cards of a dashboard.
 pub const DASHBOARD_RESULT_BYTES: usize = 12 << 20;
-/// Path reports that a dashboard needs: one for each card or term of a formula, and two if it is compared.
+/// Path reports that a dashboard needs: one for each card or term of a formula, and two if it is
+/// compared.
 pub const DASHBOARD_REPORTS: usize = 200;
 /// Filters of a dashboard.
 pub const DASHBOARD_FILTERS: usize = 8;
@@ -50,7 +52,8 @@ pub const FILTER_BYTES: usize = 4 << 10;
 pub const FILTER_SOURCES: usize = 4;
 /// Terms of a card's formula.
 pub const FORMULA_TERMS: usize = 8;
-/// Numbers on a card with a formula or comparison, including those of its terms and of the earlier period.
+/// Numbers on a card with a formula or comparison, including those of its terms and of the earlier
+/// period.
 pub const MATCHED_CARD_NUMBERS: usize = 200_000;
 /// Decimals of a number on a card.
 pub const UNIT_DECIMALS: u8 = 6;

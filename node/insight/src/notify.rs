@@ -1,5 +1,5 @@
-//! Sends messages to a workspace's staff, outside any journey. Callers remember what has been sent, and retry.
-//! The messages of a sandbox are captured in its inbox instead.
+//! Sends messages to a workspace's staff, outside any journey. Callers remember what has been sent,
+//! and retry. The messages of a sandbox are captured in its inbox instead.
 
 use sojourn_engine::actions::email::{notice, preview};
 use sojourn_engine::actions::{Notice, NoticeError};
@@ -28,7 +28,8 @@ pub fn check_address(to: &str) -> Result<String, String> {
     preview::test_recipient(to)
 }
 
-/// Sends an email. Use the same `id` for every attempt, so that the recipient can recognise a duplicate.
+/// Sends an email. Use the same `id` for every attempt, so that the recipient can recognise a
+/// duplicate.
 ///
 /// # Errors
 /// The recipient has left, there is no relay, or the relay did not accept the message.

@@ -1,8 +1,9 @@
-//! A shard's two in-memory indexes, of [executions](crate::executions::rows) and of [customers](crate::customers::texts).
+//! A shard's two in-memory indexes, of [executions](crate::executions::rows) and of
+//! [customers](crate::customers::texts).
 //!
-//! A first pass builds each, for all workspaces. After that, only the customers who change are read again. A background [`job`]
-//! does this ahead of time on the shard's owner. Each query first does whatever is left of the [`Part`] that it needs, so it
-//! never sees an outdated row.
+//! A first pass builds each, for all workspaces. After that, only the customers who change are read
+//! again. A background [`job`] does this ahead of time on the shard's owner. Each query first does
+//! whatever is left of the [`Part`] that it needs, so it never sees an outdated row.
 
 pub(crate) mod job;
 mod table;
@@ -54,11 +55,13 @@ pub(crate) struct Indexes {
 pub(crate) struct Tables {
     pub executions: Table<Executions>,
     pub customers: Table<TextBlock>,
-    /// Indexed by [`Part`]. `Running` is never behind `Executions`, so it never replaces a complete set of rows.
+    /// Indexed by [`Part`]. `Running` is never behind `Executions`, so it never replaces a complete
+    /// set of rows.
     progress: [Progress; 3],
     /// Changes whenever a batch that was read without the lock may have become outdated.
     version: u64,
-    /// Whether the job has met an error. It then leaves the work to queries, until one of them gets further.
+    /// Whether the job has met an error. It then leaves the work to queries, until one of them gets
+    /// further.
     has_failed: bool,
 }
 
@@ -123,7 +126,8 @@ impl Indexes {
             if tables.unread(part).is_none() || Instant::now() >= until {
                 break;
             }
-            // Concurrent queries take turns at the same work, and each can stop at its own deadline.
+            // Concurrent queries take turns at the same work, and each can stop at its own
+            // deadline.
             MutexGuard::bump(&mut tables);
         }
         tables.remove_outdated(part);
@@ -248,7 +252,8 @@ impl Work {
                 batch.covered = Some(last);
             }
             Work::Reread(hashes) => {
-                // If at least half of a range has changed, reading all of it is cheaper than a seek for each hash.
+                // If at least half of a range has changed, reading all of it is cheaper than a seek
+                // for each hash.
                 if let [first, .., last] = hashes[..]
                     && scan::slots(shard, first..=last, 2 * hashes.len()).1.is_none()
                 {

@@ -22,7 +22,8 @@ pub const REPLAYED_MAX: usize = 10_000;
 pub const REPLAYED_RECORDS: usize = 10_000;
 /// The maximum number of customers that a replay lists as ending differently.
 pub const REPLAY_NAMED: usize = 100;
-/// The maximum size of a test file's step results. The response, which also repeats the file, must fit in 4 MiB.
+/// The maximum size of a test file's step results. The response, which also repeats the file, must
+/// fit in 4 MiB.
 pub const TRIED_BYTES: usize = 2 << 20;
 /// The batches of one workspace that are listing, running or paused.
 pub const UNFINISHED_BATCHES: usize = 10;

@@ -1,5 +1,5 @@
-//! Pages through a workspace's customers in hash order, for searches, previews and lists. A page ends when it is full or
-//! its time is up, and its token holds the next hash.
+//! Pages through a workspace's customers in hash order, for searches, previews and lists. A page
+//! ends when it is full or its time is up, and its token holds the next hash.
 
 use crate::customers::texts;
 use crate::executions::unreadable;
@@ -71,8 +71,8 @@ impl Walk {
         Token { walk, from }.encode()
     }
 
-    /// Visits a shard's customers until `visit` breaks or the time is up. Returns the next page's token, which is empty
-    /// at the end of the shard. This blocks.
+    /// Visits a shard's customers until `visit` breaks or the time is up. Returns the next page's
+    /// token, which is empty at the end of the shard. This blocks.
     pub fn visit(
         self,
         shard: &Shard,

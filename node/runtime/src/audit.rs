@@ -1,8 +1,8 @@
-//! Decides what the audit trail records about each request. [`sojourn_engine::audit`] attaches rows to changes and stores
-//! them.
+//! Decides what the audit trail records about each request. [`sojourn_engine::audit`] attaches rows
+//! to changes and stores them.
 //!
-//! Most rows travel with the change that a handler proposes, so a new RPC needs nothing here. `Recording::of` lists the
-//! exceptions, which change nothing in a log.
+//! Most rows travel with the change that a handler proposes, so a new RPC needs nothing here.
+//! `Recording::of` lists the exceptions, which change nothing in a log.
 
 pub mod chains;
 mod collector;
@@ -30,7 +30,8 @@ use tonic::{Code, Status};
 enum Recording {
     /// The call fails unless its row is committed, so no data leaves without one.
     Required,
-    /// The call has already had its effect. If its row cannot be committed at once, it joins the next batch.
+    /// The call has already had its effect. If its row cannot be committed at once, it joins the
+    /// next batch.
     Immediate,
     /// The row joins the next batch, where identical calls share one.
     Batched,
@@ -79,7 +80,8 @@ impl Recording {
     }
 }
 
-/// Starts a row. `operation` is a gRPC path or a name, and `workspace` is empty or `*` for the whole cluster.
+/// Starts a row. `operation` is a gRPC path or a name, and `workspace` is empty or `*` for the
+/// whole cluster.
 fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     let (via, credential) = match &caller.via {
         Via::Anonymous => ("anonymous", ""),
@@ -103,8 +105,8 @@ fn row(caller: &Caller, operation: &str, workspace: &str) -> AuditRow {
     }
 }
 
-/// The operation to run a handler [`within`](sojourn_engine::audit::within); `None` if the cluster has no audit trail yet,
-/// or a node acts for itself.
+/// The operation to run a handler [`within`](sojourn_engine::audit::within); `None` if the cluster
+/// has no audit trail yet, or a node acts for itself.
 pub fn operation(
     api: &ApiContext,
     caller: &Caller,
@@ -128,7 +130,8 @@ pub struct AuditedCall {
     /// The operation that its changes are attributed to.
     pub operation: Option<Arc<Operation>>,
     path: &'static str,
-    /// It came from a client. For a forwarded call, the node that received it records everything but the changes.
+    /// It came from a client. For a forwarded call, the node that received it records everything
+    /// but the changes.
     from_client: bool,
     /// How it gets its own row, and its encoded request.
     recording: Option<(Recording, Vec<u8>)>,
@@ -181,7 +184,8 @@ impl AuditedCall {
         status
     }
 
-    /// Records a call that has no change to carry its row. `response` is encoded, or empty for a stream.
+    /// Records a call that has no change to carry its row. `response` is encoded, or empty for a
+    /// stream.
     ///
     /// # Errors
     /// The row is required but could not be committed. The response must then be withheld.

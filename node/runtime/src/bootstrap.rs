@@ -182,14 +182,15 @@ pub async fn open_catalog(
         host.open_group(GroupId::CATALOG, machine.clone(), voters).await
     } else {
         let rank = usize::try_from(folder.node.saturating_sub(1)).unwrap_or(0) % 5;
-        // Rank by node ID, because the layout is stored in the catalog itself. After many replacements, several replicas may
-        // share a rank, and so an election window.
+        // Rank by node ID, because the layout is stored in the catalog itself. After many
+        // replacements, several replicas may share a rank, and so an election window.
         host.join_group(GroupId::CATALOG, machine.clone(), rank).await
     };
     let group = group.map_err(NodeError::Open)?;
     report_rebuild(&group, known);
     let catalog = Catalog::new(machine.clone(), group.clone(), &me.console_url(config));
-    // Others may have joined since node 1 created the group, so wait for the log to tell who the voters are.
+    // Others may have joined since node 1 created the group, so wait for the log to tell who the
+    // voters are.
     let members = if begins {
         match tokio::time::timeout(CATALOG_WITHIN, group.known_members()).await {
             Ok(members) => members,
@@ -229,7 +230,8 @@ pub async fn open_catalog(
                 .await
                 .map_err(|e| NodeError::other(&e))?;
         } else {
-            // Record the node's current addresses, or the node itself if its data directory predates node records.
+            // Record the node's current addresses, or the node itself if its data directory
+            // predates node records.
             let announcement = me.announcement(folder);
             let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
                 join::announced(cluster, &announcement)
@@ -240,7 +242,8 @@ pub async fn open_catalog(
     }
     // A node that has no peers has applied its whole log by now.
     let was_guarded = !is_only_voter && rules::was_guarded(config);
-    // A large catalog can take longer to load or replay, so the wait is repeated while it makes progress.
+    // A large catalog can take longer to load or replay, so the wait is repeated while it makes
+    // progress.
     let progress = || {
         let chunks = machine.loaded_chunks.load(Ordering::Relaxed);
         (chunks, group.figures().applied_index)
@@ -262,10 +265,12 @@ pub async fn open_catalog(
     }
 }
 
-/// Waits until the catalog includes this node, and has access control if the node has seen it enabled before.
+/// Waits until the catalog includes this node, and has access control if the node has seen it
+/// enabled before.
 ///
-/// A node replays the catalog when it joins, and after a crash. If it served requests meanwhile, it would check them
-/// against the past, when the cluster was still open or a revoked token was still valid.
+/// A node replays the catalog when it joins, and after a crash. If it served requests meanwhile, it
+/// would check them against the past, when the cluster was still open or a revoked token was still
+/// valid.
 async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<(), RecvError> {
     let mut cluster = catalog.cluster();
     let mut access = catalog.watch_access();
@@ -274,7 +279,8 @@ async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<()
     Ok(())
 }
 
-/// Stores the folder's feature level in a cluster of one node. This is how a new cluster gets its level.
+/// Stores the folder's feature level in a cluster of one node. This is how a new cluster gets its
+/// level.
 async fn store_level_of_only_node(catalog: &Catalog, folder: &Folder) -> Result<(), NodeError> {
     let level = folder.level.required();
     if level <= LAST_AUTOMATIC_LEVEL.max(catalog.level().get()) {
@@ -332,7 +338,8 @@ impl NodeInfo {
     }
 }
 
-/// Announces this node's addresses until the cluster has them, and reports if the cluster refuses the node.
+/// Announces this node's addresses until the cluster has them, and reports if the cluster refuses
+/// the node.
 pub async fn say_where(
     membership: Arc<ClusterContext>,
     request: wire::AnnounceRequest,

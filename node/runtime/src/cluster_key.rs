@@ -1,4 +1,5 @@
-//! The cluster's key, from which the secrets in hook URLs and email links are derived. It is created on first use.
+//! The cluster's key, from which the secrets in hook URLs and email links are derived. It is
+//! created on first use.
 
 use crate::context::ApiContext;
 use crate::errors;

@@ -1,7 +1,9 @@
-//! A client connection that yields before writing, so that the responses for one log entry are sent together.
+//! A client connection that yields before writing, so that the responses for one log entry are sent
+//! together.
 //!
-//! tokio immediately runs the most recently woken task, so each response would otherwise cost its own system call and
-//! packet. `disable_lifo_slot` would also work, but it needs a compiler flag that `cargo install` does not set.
+//! tokio immediately runs the most recently woken task, so each response would otherwise cost its
+//! own system call and packet. `disable_lifo_slot` would also work, but it needs a compiler flag
+//! that `cargo install` does not set.
 
 use std::io;
 use std::pin::Pin;
@@ -9,7 +11,8 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
-/// Vectored writes are left out on purpose: without them, h2 buffers frames of up to 1 KiB instead of 256 B.
+/// Vectored writes are left out on purpose: without them, h2 buffers frames of up to 1 KiB instead
+/// of 256 B.
 pub struct Coalescing<S> {
     stream: S,
     /// Whether the task has yielded since the last flush.

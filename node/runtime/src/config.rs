@@ -1,5 +1,5 @@
-//! A node's configuration. Flags override `SOJOURN_SECTION__KEY` variables, which override the file and then the
-//! defaults.
+//! A node's configuration. Flags override `SOJOURN_SECTION__KEY` variables, which override the file
+//! and then the defaults.
 
 mod listen;
 mod location;
@@ -56,10 +56,11 @@ pub struct Config {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Access {
-    /// Makes the cluster require credentials, like `sojourn access enable`. Unsetting it does not undo that.
+    /// Makes the cluster require credentials, like `sojourn access enable`. Unsetting it does not
+    /// undo that.
     pub enabled: bool,
-    /// A file with a token from `sojourn token new --offline`. If this node creates the cluster, the token is a super
-    /// administrator's for 24 hours.
+    /// A file with a token from `sojourn token new --offline`. If this node creates the cluster,
+    /// the token is a super administrator's for 24 hours.
     pub first_token_file: Option<PathBuf>,
     /// Confirms that a cluster that requires no credentials may be reached from other machines.
     pub open: bool,
@@ -69,7 +70,8 @@ pub struct Access {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reports {
-    /// The memory for this node's copies of events. Default: a quarter of the machine's, and at least 1 GiB. Since 0.3.
+    /// The memory for this node's copies of events. Default: a quarter of the machine's, and at
+    /// least 1 GiB. Since 0.3.
     pub memory_bytes: Option<u64>,
 }
 
@@ -81,12 +83,13 @@ impl Reports {
     }
 }
 
-/// How long history is kept. Each shard's owner applies its own setting, so configure all nodes alike.
+/// How long history is kept. Each shard's owner applies its own setting, so configure all nodes
+/// alike.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Retention {
-    /// Deletes a customer's executions and timeline once all have ended and nothing has happened for this long, such as
-    /// `90d`. Default: never. Since 0.1.
+    /// Deletes a customer's executions and timeline once all have ended and nothing has happened
+    /// for this long, such as `90d`. Default: never. Since 0.1.
     pub ended: Option<String>,
 }
 
@@ -131,13 +134,13 @@ pub struct Data {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// How many shards: a power of two, 1 to 1,024. Chosen at bootstrap, read from the catalog afterwards. Default: 16.
-    /// Since 0.1.
+    /// How many shards: a power of two, 1 to 1,024. Chosen at bootstrap, read from the catalog
+    /// afterwards. Default: 16. Since 0.1.
     pub shards: u16,
     /// Create a new cluster if the data directory is empty. Default: false. Since 0.1.
     pub bootstrap: bool,
-    /// Peer addresses (host:port) of the cluster's nodes. A new node joins through them, and an existing one also uses them to
-    /// find its peers. Default: none. Since 0.1.
+    /// Peer addresses (host:port) of the cluster's nodes. A new node joins through them, and an
+    /// existing one also uses them to find its peers. Default: none. Since 0.1.
     pub join: Vec<String>,
     /// This node's display name. Default: the host name. Since 0.1.
     pub name: Option<String>,
@@ -145,12 +148,14 @@ pub struct Cluster {
     pub zone: String,
     /// Whether to rebalance shards automatically when a node joins. Default: true. Since 0.1.
     pub rebalance: bool,
-    /// Seconds after which an unreachable node is replaced automatically; 0 means never. Default: 300. Since 0.1.
+    /// Seconds after which an unreachable node is replaced automatically; 0 means never.
+    /// Default: 300. Since 0.1.
     pub replace_after_seconds: u64,
-    /// If the cluster has removed this node, set its data aside and join under a new ID. Default: false.
+    /// If the cluster has removed this node, set its data aside and join under a new ID. Default:
+    /// false.
     pub rejoin: bool,
-    /// The exit code of a node that the cluster has removed: 1, or 5 for a service manager that restarts it after 1.
-    /// Default: 1.
+    /// The exit code of a node that the cluster has removed: 1, or 5 for a service manager that
+    /// restarts it after 1. Default: 1.
     pub removed_exit_code: u8,
 }
 
@@ -159,16 +164,17 @@ pub struct Cluster {
 pub struct Limits {
     /// Free disk, in bytes, below which no signal is admitted. Default: 1 GiB. Since 0.1.
     pub disk_free_min: u64,
-    /// The node exits when one write to its disk has been running for this many seconds; 0 means never. Default: 60.
+    /// The node exits when one write to its disk has been running for this many seconds; 0 means
+    /// never. Default: 60.
     pub disk_stall_seconds: u64,
-    /// The deduplication window, in seconds. Customers who are inactive for this long are evicted from memory. Default: 7 days.
-    /// Since 0.1.
+    /// The deduplication window, in seconds. Customers who are inactive for this long are evicted
+    /// from memory. Default: 7 days. Since 0.1.
     pub dedup_seconds: u64,
-    /// The maximum size of the receipt index on disk. Beyond it, the oldest day is dropped and an error is reported. Default: 8
-    /// GiB. Since 0.1.
+    /// The maximum size of the receipt index on disk. Beyond it, the oldest day is dropped and an
+    /// error is reported. Default: 8 GiB. Since 0.1.
     pub dedup_bytes: u64,
-    /// Milliseconds for which a hook searches for the customers of opt-outs before it asks the sender to retry. Default:
-    /// 3,000, because some senders give up after five seconds.
+    /// Milliseconds for which a hook searches for the customers of opt-outs before it asks the
+    /// sender to retry. Default: 3,000, because some senders give up after five seconds.
     pub hook_search_ms: u32,
 }
 
@@ -179,17 +185,19 @@ pub struct Checkpoint {
     pub every_seconds: u64,
     /// A shard is checkpointed after this many bytes of log. Default: 64 MiB. Since 0.1.
     pub log_bytes: u64,
-    /// A shard is checkpointed after this many bytes of buffered history. Default: 32 MiB. Since 0.1.
+    /// A shard is checkpointed after this many bytes of buffered history. Default: 32 MiB. Since
+    /// 0.1.
     pub waiting_bytes: u64,
 }
 
-/// The email relay. Without one, journeys skip their emails. Each node sends for the customers that it owns, so configure all
-/// nodes alike.
+/// The email relay. Without one, journeys skip their emails. Each node sends for the customers that
+/// it owns, so configure all nodes alike.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Email {
-    /// `smtp://HOST:PORT`, or `smtps://HOST:PORT` for TLS from the start. `smtp` uses TLS where the relay offers it, always with
-    /// `?tls=required`, never with `?tls=none`. Default: none. Since 0.1.
+    /// `smtp://HOST:PORT`, or `smtps://HOST:PORT` for TLS from the start. `smtp` uses TLS where the
+    /// relay offers it, always with `?tls=required`, never with `?tls=none`. Default: none. Since
+    /// 0.1.
     pub relay: Option<String>,
     /// The sender, such as `Shop <shop@example.org>`. Since 0.1.
     pub from: String,
@@ -201,7 +209,8 @@ pub struct Email {
     pub password_file: Option<PathBuf>,
     /// The maximum number of messages per second from this node. Default: unlimited. Since 0.1.
     pub rate: Option<f64>,
-    /// The host name that this node greets the relay with. Default: the machine's host name. Since 0.2.
+    /// The host name that this node greets the relay with. Default: the machine's host name. Since
+    /// 0.2.
     pub hello: Option<String>,
     /// The most connections that this node opens to the relay. Default: 8. Since 0.2.
     pub connections: Option<NonZeroU32>,
@@ -212,7 +221,8 @@ pub struct Email {
     /// Without a relay, collect mail in an inbox instead of skipping it. Set by `dev` and `demo`.
     #[serde(skip)]
     pub inbox: bool,
-    /// Track opens and clicks, at the node's own HTTP address if there is no `listen.public_url`. Set by `demo`.
+    /// Track opens and clicks, at the node's own HTTP address if there is no `listen.public_url`.
+    /// Set by `demo`.
     #[serde(skip)]
     pub local_tracking: bool,
 }
@@ -383,7 +393,8 @@ impl Config {
         self.email.inbox = true;
     }
 
-    /// Accepts that anyone can reach the node, without TLS or credentials. This is the flag `--open`.
+    /// Accepts that anyone can reach the node, without TLS or credentials. This is the flag
+    /// `--open`.
     pub fn open_to_all(&mut self) {
         (self.listen.plain, self.listen.peer_plain) = (true, true);
         self.access.open = true;

@@ -1,7 +1,8 @@
 //! Keeps idle clients from using up the node's open files.
 //!
-//! Each public port gets a share of the limit on open files, and the rest stays free for storage and peers. A port that is
-//! full closes its quietest connection, so a new one, such as a health probe, always gets in.
+//! Each public port gets a share of the limit on open files, and the rest stays free for storage
+//! and peers. A port that is full closes its quietest connection, so a new one, such as a health
+//! probe, always gets in.
 
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
@@ -67,7 +68,8 @@ impl Connections {
         Connections::new(open_file_limit() / 2)
     }
 
-    /// For the HTTP port, which may use a quarter of the open files, or half of that if there is also a public port.
+    /// For the HTTP port, which may use a quarter of the open files, or half of that if there is
+    /// also a public port.
     pub fn for_http(has_public_port: bool) -> Arc<Connections> {
         Connections::new(open_file_limit() / if has_public_port { 8 } else { 4 })
     }
@@ -116,7 +118,8 @@ fn evict_quietest(open: &mut HashMap<u64, Arc<Activity>>) {
     }
 }
 
-/// A client's connection. Reads and writes fail once it has been evicted, which makes the server drop it.
+/// A client's connection. Reads and writes fail once it has been evicted, which makes the server
+/// drop it.
 pub struct Connection {
     stream: TcpStream,
     id: u64,

@@ -1,4 +1,5 @@
-//! State shared by the services: this node's replicas, the owners of other shards, and request routing.
+//! State shared by the services: this node's replicas, the owners of other shards, and request
+//! routing.
 
 use crate::errors;
 use crate::forward::context::CallContext;
@@ -22,7 +23,8 @@ use tonic::{Code, Status};
 pub const SUSPENDED: Reply =
     Reply::Overloaded { cause: "suspended", retry_after: std::time::Duration::from_secs(1) };
 
-/// The services that all features share. A feature keeps its own state in its [`service!`](crate::service).
+/// The services that all features share. A feature keeps its own state in its
+/// [`service!`](crate::service).
 pub struct ApiContext {
     /// This node's replicas of shards.
     pub shards: Arc<Shards>,
@@ -41,7 +43,8 @@ pub struct ApiContext {
     pub disk_full: Arc<AtomicBool>,
     /// Limits the streams on which clients watch for changes.
     pub watches: Arc<tokio::sync::Semaphore>,
-    /// Limits the CPU-heavy work that requests start, such as simulating a journey or parsing an upload.
+    /// Limits the CPU-heavy work that requests start, such as simulating a journey or parsing an
+    /// upload.
     pub trials: Arc<tokio::sync::Semaphore>,
     /// Delivers webhooks.
     pub endpoints: Arc<sojourn_engine::actions::endpoints::Endpoints>,
@@ -61,14 +64,16 @@ pub struct ApiContext {
     pub listings: crate::audit::downloads::Listings,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::Arrival,
-    /// Cancelled when the listeners close. Streams then stop reading, send their remaining responses and end.
+    /// Cancelled when the listeners close. Streams then stop reading, send their remaining
+    /// responses and end.
     pub closing: CancellationToken,
     /// The node's counters.
     pub metrics: Arc<crate::metrics::Metrics>,
 }
 
 impl ApiContext {
-    /// Checks that a workspace may send a message that someone has asked for directly, such as "the test email".
+    /// Checks that a workspace may send a message that someone has asked for directly, such as "the
+    /// test email".
     ///
     /// # Errors
     /// Sending is paused.
@@ -121,8 +126,8 @@ impl ApiContext {
         self.shards.local(self.shards.of(hash))
     }
 
-    /// Routes a signal to its customer's owner. A forwarded signal is only delivered locally. A refused signal is returned with
-    /// its reply.
+    /// Routes a signal to its customer's owner. A forwarded signal is only delivered locally. A
+    /// refused signal is returned with its reply.
     pub fn submit(
         &self,
         customer: CustomerKey,

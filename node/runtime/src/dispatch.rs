@@ -1,8 +1,9 @@
-//! Serves the public RPCs. Each feature lists its own with [`rpcs!`](crate::rpcs), one [`Row`] per RPC.
+//! Serves the public RPCs. Each feature lists its own with [`rpcs!`](crate::rpcs), one [`Row`] per
+//! RPC.
 //!
-//! Every request is authenticated, decoded, authorised, audited and routed here, by code that is compiled once. Only
-//! decoding, the handler and encoding are specific to an RPC. Signals and workers' streams skip the type erasure, because
-//! they are the hot path.
+//! Every request is authenticated, decoded, authorised, audited and routed here, by code that is
+//! compiled once. Only decoding, the handler and encoding are specific to an RPC. Signals and
+//! workers' streams skip the type erasure, because they are the hot path.
 
 mod admit;
 mod direct;
@@ -39,7 +40,8 @@ pub mod names {
     pub use sojourn_proto::rpc;
 }
 
-/// Returns routes that serve the rows. An unknown method of a public service is `UNIMPLEMENTED`, also on the HTTP port.
+/// Returns routes that serve the rows. An unknown method of a public service is `UNIMPLEMENTED`,
+/// also on the HTTP port.
 pub(crate) fn routes(api: &Arc<ApiContext>, rows: &[Row]) -> Routes {
     let mut routes = Routes::default();
     let router = routes.axum_router_mut();
@@ -67,8 +69,8 @@ pub(crate) fn routes(api: &Arc<ApiContext>, rows: &[Row]) -> Routes {
     routes
 }
 
-/// Runs a handler on the catalog's owner, if the cluster has the feature that it `needs`. The owner decides that, because
-/// this node's copy of the feature level may be behind.
+/// Runs a handler on the catalog's owner, if the cluster has the feature that it `needs`. The owner
+/// decides that, because this node's copy of the feature level may be behind.
 ///
 /// # Errors
 /// The feature level is too low, the handler fails, or no owner responds in time.
@@ -117,8 +119,8 @@ fn gated_at_catalog_owner<'a, 'h: 'a>(
     })
 }
 
-/// Declares the type on which a feature's handlers run. It holds the feature's own state, if there is any, and
-/// dereferences to the shared [`ApiContext`], so a handler can take either.
+/// Declares the type on which a feature's handlers run. It holds the feature's own state, if there
+/// is any, and dereferences to the shared [`ApiContext`], so a handler can take either.
 #[macro_export]
 macro_rules! service {
     ($name:ident) => {

@@ -20,10 +20,12 @@ pub const NOT_OWNER: &str = "not_owner";
 /// The suggested retry delay for that error.
 const NOT_OWNER_RETRY: Duration = Duration::from_millis(100);
 
-/// The maximum size of an error's trailers. By default, grpc-java and gRPC core (Python, Ruby, PHP) accept 8,192 bytes of
-/// headers, counting 32 extra for each. The remainder is left for other headers.
+/// The maximum size of an error's trailers. By default, grpc-java and gRPC core (Python, Ruby, PHP)
+/// accept 8,192 bytes of headers, counting 32 extra for each. The remainder is left for other
+/// headers.
 const TRAILER_BYTES: usize = 7 << 10;
-/// The maximum encoded size of a message about invalid fields. It is sent twice, because the details repeat it.
+/// The maximum encoded size of a message about invalid fields. It is sent twice, because the
+/// details repeat it.
 const TEXT_BYTES: usize = 1_536;
 /// The maximum size of the field violations in an error's details.
 const VIOLATION_BYTES: usize = 2_800;
@@ -112,7 +114,8 @@ pub(crate) fn credential(status: &Status) -> Option<String> {
     status.get_details_error_info()?.metadata.remove(CREDENTIAL)
 }
 
-/// Reports that a field names something that does not exist, so that programs can tell this from an empty result.
+/// Reports that a field names something that does not exist, so that programs can tell this from an
+/// empty result.
 pub fn unknown_name(field: &str, text: &str) -> Status {
     let mut details = ErrorDetails::with_error_info("not_found", DOMAIN, HashMap::new());
     details.add_bad_request_violation(field, short(text, LONGEST));
@@ -154,7 +157,8 @@ pub struct Moved {
     pub names: NodeNames,
 }
 
-/// Reports that nothing was done because this node is not the owner, and names the owner if it is known.
+/// Reports that nothing was done because this node is not the owner, and names the owner if it is
+/// known.
 pub fn not_owner(moved: &Moved) -> Status {
     let what = moved.shard.map_or_else(|| "the catalog".to_owned(), |n| format!("shard {n}"));
     let mut metadata = HashMap::new();

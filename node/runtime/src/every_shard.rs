@@ -12,14 +12,17 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// How many of this node's shards one call scans at once. The other shards' signals need a processor too.
+/// How many of this node's shards one call scans at once. The other shards' signals need a
+/// processor too.
 const AT_ONCE: usize = 2;
 
-/// Runs a request on the owner of each shard that a call concerns. On this node, `here` gets the replica and the time at
-/// which its scan must stop. Returns the responses, and the shards that have no owner.
+/// Runs a request on the owner of each shard that a call concerns. On this node, `here` gets the
+/// replica and the time at which its scan must stop. Returns the responses, and the shards that
+/// have no owner.
 ///
 /// # Errors
-/// The first error of a shard that has an owner. A call for a single shard also fails if that shard has none.
+/// The first error of a shard that has an owner. A call for a single shard also fails if that shard
+/// has none.
 pub async fn every_shard<R: Rpc<Shape = Unary>, H>(
     api: &ApiContext,
     call: &CallContext,

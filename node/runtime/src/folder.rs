@@ -1,4 +1,5 @@
-//! The data folder: `FORMAT cluster-id node-id level log-begun peers lock rules admin.sock signal-catalogue secrets.key log/ checkpoints/ history/`.
+//! The data folder: `FORMAT cluster-id node-id level log-begun peers lock rules admin.sock
+//! signal-catalogue secrets.key log/ checkpoints/ history/`.
 
 pub mod damage;
 mod level;
@@ -46,7 +47,8 @@ impl FolderError {
     }
 }
 
-/// Entries that an unused folder may contain: the one on every new ext4 volume, and those of an interrupted first start.
+/// Entries that an unused folder may contain: the one on every new ext4 volume, and those of an
+/// interrupted first start.
 const BEGUN: &[&str] = &[
     "begin-guarded",
     "begin-guarded.part",
@@ -107,7 +109,8 @@ impl NewFolder {
         self.join_token()
     }
 
-    /// Makes it the folder of a node in a cluster at feature level `level`. Without a cluster id, a new one is generated.
+    /// Makes it the folder of a node in a cluster at feature level `level`. Without a cluster id, a
+    /// new one is generated.
     ///
     /// # Errors
     /// It cannot be written.
@@ -133,13 +136,14 @@ fn fail(dir: &Path, why: String) -> FolderError {
 }
 
 impl Folder {
-    /// Whether this node has ever had a log. Losing it loses the node's votes and acknowledgements: under the same ID, it could
-    /// vote twice, and node 1 would create its cluster again.
+    /// Whether this node has ever had a log. Losing it loses the node's votes and acknowledgements:
+    /// under the same ID, it could vote twice, and node 1 would create its cluster again.
     pub fn had_log(&self) -> bool {
         self.dir.join(LOG_BEGUN).exists()
     }
 
-    /// Whether a node has run on this folder without leaving a `peers` file, which releases write from level 7 on.
+    /// Whether a node has run on this folder without leaving a `peers` file, which releases write
+    /// from level 7 on.
     pub fn ran_without_peers_file(&self) -> bool {
         self.dir.join("log").exists() && !self.dir.join("peers").exists()
     }

@@ -1,8 +1,9 @@
-//! Forwards requests one hop to the owner, over [`connections`] to the other nodes. Signals wait in a [`queue`] and
-//! travel on a `stream`. All other requests are unary calls ([`context`], [`to_owner`]).
+//! Forwards requests one hop to the owner, over [`connections`] to the other nodes. Signals wait in
+//! a [`queue`] and travel on a `stream`. All other requests are unary calls ([`context`],
+//! [`to_owner`]).
 //!
-//! Ownership information is only a hint. A node rejects requests for shards that it does not own, and a forwarded
-//! request is never forwarded again.
+//! Ownership information is only a hint. A node rejects requests for shards that it does not own,
+//! and a forwarded request is never forwarded again.
 
 pub mod connections;
 pub mod context;

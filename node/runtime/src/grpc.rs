@@ -1,4 +1,5 @@
-//! The gRPC port: the public services (also as gRPC-Web), a health service that mirrors readiness, and reflection.
+//! The gRPC port: the public services (also as gRPC-Web), a health service that mirrors readiness,
+//! and reflection.
 
 mod reflection;
 

@@ -1,5 +1,5 @@
-//! The cluster's health, as seen from this node. `cluster status`, [`readiness`], the metrics and the log all use one
-//! list of [`problems`], so they always agree.
+//! The cluster's health, as seen from this node. `cluster status`, [`readiness`], the metrics and
+//! the log all use one list of [`problems`], so they always agree.
 
 pub mod capacity;
 pub mod problems;

@@ -1,4 +1,5 @@
-//! The HTTP port: the public services as gRPC-Web and JSON, the features' routes, liveness, readiness and metrics.
+//! The HTTP port: the public services as gRPC-Web and JSON, the features' routes, liveness,
+//! readiness and metrics.
 
 mod json;
 mod late_pages;
@@ -45,7 +46,8 @@ struct Http {
     collectors: Arc<[Collector]>,
 }
 
-/// The routes of the HTTP port. The fallback serves the console, which therefore has the same origin as its calls.
+/// The routes of the HTTP port. The fallback serves the console, which therefore has the same
+/// origin as its calls.
 pub(crate) fn routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
     let calls =
         registry.public_services().into_axum_router().layer(GrpcWebLayer::new()).reset_fallback();
@@ -80,7 +82,8 @@ fn guard(registry: &Registry<'_>, routes: Router) -> Router {
         .layer(map_request(unread_body::discard_on_drop))
 }
 
-/// Even in an open cluster, the public port refuses anonymous requests to routes whose URL holds no secret.
+/// Even in an open cluster, the public port refuses anonymous requests to routes whose URL holds no
+/// secret.
 async fn require_credentials(request: Request, next: Next) -> Response {
     let caller = request.extensions().get::<Caller>();
     if caller.is_some_and(|caller| caller.via == Via::Anonymous) {

@@ -1,8 +1,9 @@
 //! Ensures that there is one cluster, and one process for each of its nodes.
 //!
-//! A node with a new data directory joins or creates a cluster ([`newcomer`]). It then records its own starts and those
-//! of other nodes ([`peers_file`]). When two processes find each other ([`search`]), they compare these records before
-//! cooperating ([`introductions`]). See docs/decisions/0007-identity.md.
+//! A node with a new data directory joins or creates a cluster ([`newcomer`]). It then records its
+//! own starts and those of other nodes ([`peers_file`]). When two processes find each other
+//! ([`search`]), they compare these records before cooperating ([`introductions`]). See
+//! docs/decisions/0007-identity.md.
 
 pub mod env;
 pub mod founder;

@@ -1,5 +1,6 @@
-//! Supervises the node's background jobs. Each has a name. A job that panics is restarted after a delay, or stops the node
-//! if its state cannot be rebuilt. A restarted job shows in the log, the cluster's status and the metrics.
+//! Supervises the node's background jobs. Each has a name. A job that panics is restarted after a
+//! delay, or stops the node if its state cannot be rebuilt. A restarted job shows in the log, the
+//! cluster's status and the metrics.
 
 mod owner_loop;
 
@@ -39,8 +40,8 @@ enum Kind {
 }
 
 impl Job {
-    /// A job that starts again, from a clone of `context`, if it panics. It must be safe to interrupt at any point. A job
-    /// that returns is finished, and is not restarted.
+    /// A job that starts again, from a clone of `context`, if it panics. It must be safe to
+    /// interrupt at any point. A job that returns is finished, and is not restarted.
     pub fn restartable<C, F>(
         name: &'static str,
         context: &C,

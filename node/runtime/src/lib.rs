@@ -1,7 +1,8 @@
-//! What every request to a Sojourn node needs: configuration, storage, membership, routing and access control.
+//! What every request to a Sojourn node needs: configuration, storage, membership, routing and
+//! access control.
 //!
-//! The runtime knows no feature. Features add themselves to a [`registry::Registry`] at start-up, and share an
-//! [`context::ApiContext`].
+//! The runtime knows no feature. Features add themselves to a [`registry::Registry`] at start-up,
+//! and share an [`context::ApiContext`].
 
 pub mod access;
 pub mod audit;

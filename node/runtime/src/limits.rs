@@ -1,4 +1,5 @@
-//! The limits that the server's crates share, together with those of the engine. Reaching one returns an error instead of blocking.
+//! The limits that the server's crates share, together with those of the engine. Reaching one
+//! returns an error instead of blocking.
 
 pub use sojourn_engine::limits::*;
 pub use sojourn_proto::list_limits::BATCH_SIGNALS;
@@ -21,7 +22,8 @@ pub const WATCHES: usize = 256;
 pub const PAGE: usize = 100;
 /// The maximum page size.
 pub const PAGE_MAX: usize = 1_000;
-/// The maximum bytes in a page, since gRPC clients accept 4 MiB by default. A single item may exceed it.
+/// The maximum bytes in a page, since gRPC clients accept 4 MiB by default. A single item may
+/// exceed it.
 pub const PAGE_BYTES: usize = 3 << 20;
 /// People and service accounts in the cluster.
 pub const PRINCIPALS: usize = 10_000;
@@ -29,7 +31,8 @@ pub const PRINCIPALS: usize = 10_000;
 pub const CREDENTIALS: usize = 20_000;
 /// Bytes of a draft with its tests, and of the tests of a version.
 pub const DRAFT_BYTES: usize = 1 << 20;
-/// The maximum number of titles in a workspace, which equals the number of types that a shard's traces can distinguish.
+/// The maximum number of titles in a workspace, which equals the number of types that a shard's
+/// traces can distinguish.
 pub const TITLES: usize = 4_096;
 /// Bytes of a title.
 pub const TITLE_BYTES: usize = 400;
@@ -43,7 +46,8 @@ pub const NODES: usize = 64;
 pub const TRIALS: usize = 2;
 /// Entries that one request adds to a suppression list.
 pub const SUPPRESSIONS_AT_ONCE: usize = 1_000;
-/// Types in one workspace's signal catalogue. At each of the catalogue's limits, the least recently seen make room.
+/// Types in one workspace's signal catalogue. At each of the catalogue's limits, the least recently
+/// seen make room.
 pub const CATALOGUE_TYPES: usize = 1_000;
 /// Data fields of one type in the catalogue, and likewise its identifiers and its attributes.
 pub const CATALOGUE_FIELDS: usize = 200;

@@ -35,7 +35,8 @@ struct Security {
     proxies: TrustedProxies,
     /// The `Strict-Transport-Security` header of the port's HTTP responses.
     hsts: Option<HeaderValue>,
-    /// Learns of proxies from the requests. The public port has none, because it has no API to expose.
+    /// Learns of proxies from the requests. The public port has none, because it has no API to
+    /// expose.
     exposure: Option<Arc<Exposure>>,
 }
 
@@ -146,7 +147,8 @@ impl Listeners {
         self.keys.iter().flat_map(ServerKeys::names).filter(|name| !name.contains(':')).collect()
     }
 
-    /// Combines the state of these certificates with that of the peer port. Returns `None` if no port uses TLS.
+    /// Combines the state of these certificates with that of the peer port. Returns `None` if no
+    /// port uses TLS.
     pub fn tls_figures(&self, peer: Option<TlsFigures>) -> Option<TlsFigures> {
         let all = self.keys.iter().map(ServerKeys::figures).chain(peer);
         all.reduce(|one, other| TlsFigures {

@@ -20,7 +20,8 @@ const LATE: Duration = Duration::from_millis(100);
 /// The pause after a round that returned immediately.
 const AGAIN: Duration = Duration::from_millis(20);
 
-/// Waits until every shard uses this catalog position. Returns those that still lag at `until`, with the reasons.
+/// Waits until every shard uses this catalog position. Returns those that still lag at `until`,
+/// with the reasons.
 pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1::ShardLag> {
     // No shard will ever receive a rehearsed change.
     if rehearsal::is_active() {

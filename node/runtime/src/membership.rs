@@ -1,7 +1,7 @@
-//! Cluster membership and ownership: joining ([`join`]), this node's replicas ([`replica_manager`], [`shards`]), the
-//! state of other nodes ([`peer_status`], [`topology`]) and their requests ([`peer_api`]). Layout changes are planned
-//! ([`changes`], [`auto_rebalance`]) and then carried out ([`executor`], [`leader_balancer`], [`catalog_members`]) or
-//! cancelled ([`cancel`]).
+//! Cluster membership and ownership: joining ([`join`]), this node's replicas ([`replica_manager`],
+//! [`shards`]), the state of other nodes ([`peer_status`], [`topology`]) and their requests
+//! ([`peer_api`]). Layout changes are planned ([`changes`], [`auto_rebalance`]) and then carried
+//! out ([`executor`], [`leader_balancer`], [`catalog_members`]) or cancelled ([`cancel`]).
 
 pub mod auto_rebalance;
 pub mod cancel;
@@ -104,7 +104,8 @@ impl ClusterContext {
         }
     }
 
-    /// Publishes changes to the catalog's owner and to this node's eligibility to own groups, until the node stops.
+    /// Publishes changes to the catalog's owner and to this node's eligibility to own groups, until
+    /// the node stops.
     pub async fn tell_own_changes(self: Arc<ClusterContext>) {
         let mut role = self.catalog.group().role();
         let mut may_own = self.may_own.clone();
@@ -125,7 +126,8 @@ impl ClusterContext {
         !self.stopping.is_cancelled() && self.is_fit_to_own() && self.fitness().is_fit()
     }
 
-    /// Whether this node's clock, disk, links and history are all in order. If not, it hands over its groups.
+    /// Whether this node's clock, disk, links and history are all in order. If not, it hands over
+    /// its groups.
     pub fn is_fit_to_own(&self) -> bool {
         self.can_serve() && !self.fitness().lagging
     }
@@ -150,8 +152,9 @@ impl ClusterContext {
         self.catalog.history().damage()
     }
 
-    /// Whether this node runs the cluster-wide jobs: it owns the catalog, its time is confirmed, and the cluster is not
-    /// suspended. A restored cluster that is only being inspected must not send, erase or back up anything.
+    /// Whether this node runs the cluster-wide jobs: it owns the catalog, its time is confirmed,
+    /// and the cluster is not suspended. A restored cluster that is only being inspected must not
+    /// send, erase or back up anything.
     pub fn coordinates(&self) -> bool {
         self.owns_catalog() && *self.may_own.borrow() && !self.topology.is_suspended()
     }

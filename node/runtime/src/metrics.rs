@@ -1,4 +1,5 @@
-//! Prometheus metrics. Requests, receipts and rejections are counted as they happen, and everything else is read at scrape time.
+//! Prometheus metrics. Requests, receipts and rejections are counted as they happen, and everything
+//! else is read at scrape time.
 
 mod capacity;
 mod cluster;
@@ -30,7 +31,8 @@ use tokio::time::Instant;
 /// Adds a feature's metrics to a scrape.
 pub(crate) type Collector = Arc<dyn Fn(&mut Scrape) + Send + Sync>;
 
-/// A series of `sojourn_receipts_total`, which is looked up once. It appears in scrapes with its first count.
+/// A series of `sojourn_receipts_total`, which is looked up once. It appears in scrapes with its
+/// first count.
 type Series = OnceLock<IntCounter>;
 
 /// The series of the results that most signals have.

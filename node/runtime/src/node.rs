@@ -1,4 +1,5 @@
-//! A running node. `start` builds each component once, and [`Node::stop`] stops them in reverse order.
+//! A running node. `start` builds each component once, and [`Node::stop`] stops them in reverse
+//! order.
 
 mod history;
 mod sole_owner;
@@ -79,17 +80,19 @@ pub type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
 
 /// What the features contribute to the start of a node.
 pub struct Features {
-    /// Runs the cluster-wide checks that precede sending, such as suppression lookups. Replicas need it when they open.
+    /// Runs the cluster-wide checks that precede sending, such as suppression lookups. Replicas
+    /// need it when they open.
     pub authority: Arc<dyn Authority>,
     /// Adds the features, once the shared services exist.
     pub register: Box<dyn FnOnce(&mut Registry<'_>)>,
 }
 
 impl Node {
-    /// Starts a node, and returns once its replicas are open and it owns the shards that no other node can.
+    /// Starts a node, and returns once its replicas are open and it owns the shards that no other
+    /// node can.
     ///
-    /// It fails if the data directory is in use, damaged, read-only, or new without `--bootstrap` or `--join`; if an address
-    /// is taken; or if no node accepts this one.
+    /// It fails if the data directory is in use, damaged, read-only, or new without `--bootstrap`
+    /// or `--join`; if an address is taken; or if no node accepts this one.
     pub fn start(
         config: &Config,
         env: Option<MakeEnv>,
@@ -143,7 +146,8 @@ impl Node {
         serving + crate::workspaces::exchange::INTERVAL + LAST_AUDIT_ROWS + LAST_CHECKPOINTS
     }
 
-    /// Finishes running attempts, hands over, closes the listeners and streams, answers pending requests, checkpoints and stops.
+    /// Finishes running attempts, hands over, closes the listeners and streams, answers pending
+    /// requests, checkpoints and stops.
     pub fn stop(self) -> futures::future::BoxFuture<'static, ()> {
         Box::pin(self.shut_down())
     }
@@ -164,7 +168,8 @@ impl Node {
                 "some groups could not be handed over; the other nodes will elect new owners"
             );
         }
-        // A client reopens an ended stream immediately, so it must first learn that this connection is closing.
+        // A client reopens an ended stream immediately, so it must first learn that this connection
+        // is closing.
         self.unlisten.cancel();
         self.connections_closed(GO_AWAY_WITHIN).await;
         self.closing.cancel();
@@ -202,7 +207,8 @@ impl Node {
         self.supervisor.stop(None);
         let checkpoints: Vec<_> =
             self.api.shards.all().iter().map(|s| s.group.checkpoint_now()).collect();
-        // A group that is installing a snapshot on a full disk cannot checkpoint until it is closed, so limit the wait.
+        // A group that is installing a snapshot on a full disk cannot checkpoint until it is
+        // closed, so limit the wait.
         let deadline = tokio::time::Instant::now() + LAST_CHECKPOINTS;
         for (name, flush) in &self.flushes {
             if tokio::time::timeout(LAST_FLUSH, flush()).await.is_err() {

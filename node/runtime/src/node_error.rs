@@ -1,4 +1,5 @@
-//! The reasons that a node cannot start or has to stop, which determine the exit code of `sojourn serve`.
+//! The reasons that a node cannot start or has to stop, which determine the exit code of
+//! `sojourn serve`.
 
 use crate::folder::FolderError;
 use sojourn_cluster::transport::dial::chain;

@@ -1,7 +1,9 @@
-//! Page tokens. A list declares its token's fields with [`page_token!`](crate::page_token!), which derives both the
-//! writer and the reader, and takes the token from a request with [`read`] or [`read_if`].
+//! Page tokens. A list declares its token's fields with [`page_token!`](crate::page_token!), which
+//! derives both the writer and the reader, and takes the token from a request with [`read`] or
+//! [`read_if`].
 //!
-//! During a rolling upgrade, one release reads the tokens of another, so the text of an existing token must not change.
+//! During a rolling upgrade, one release reads the tokens of another, so the text of an existing
+//! token must not change.
 
 use crate::errors;
 use base64::Engine as _;
@@ -24,7 +26,8 @@ pub fn read<T: PageToken>(text: &str) -> Result<Option<T>, Status> {
     read_if(text, |_| true)
 }
 
-/// Like [`read`], for a token that must also belong to this request, for example by having the hash of its filter.
+/// Like [`read`], for a token that must also belong to this request, for example by having the hash
+/// of its filter.
 ///
 /// # Errors
 /// The token is malformed, or `belongs` returns false.
@@ -47,7 +50,8 @@ pub fn invalid() -> Status {
 
 /// Declares a struct that implements [`PageToken`], in one of two layouts.
 ///
-/// - `joined by "."`: the fields are [`PageToken`]s with this separator between them. Only the last may contain it.
+/// - `joined by "."`: the fields are [`PageToken`]s with this separator between them. Only the last
+///   may contain it.
 /// - `packed after 1`: this byte and then the fields, which are [`Packed`], in URL-safe Base64.
 #[macro_export]
 macro_rules! page_token {

@@ -1,5 +1,5 @@
-//! Where features plug into a node. At start-up, each one adds its RPCs, routes, jobs, metrics and caches to a
-//! [`Registry`], and the runtime serves them without knowing any feature by name.
+//! Where features plug into a node. At start-up, each one adds its RPCs, routes, jobs, metrics and
+//! caches to a [`Registry`], and the runtime serves them without knowing any feature by name.
 
 use crate::access::Rule;
 use crate::config::Config;
@@ -96,8 +96,8 @@ impl<'a> Registry<'a> {
         dispatch::Rehearser::new(rows.filter(|row| paths.contains(&row.spec.path)))
     }
 
-    /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a prefix followed by `*`. A
-    /// route without a rule is refused.
+    /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a
+    /// prefix followed by `*`. A route without a rule is refused.
     pub fn add_routes(&mut self, audience: Audience, rule: (&'static str, Rule), routes: Router) {
         let all = match audience {
             Audience::Programs => &mut self.for_programs,
@@ -112,7 +112,8 @@ impl<'a> Registry<'a> {
         self.jobs.push(job);
     }
 
-    /// Adds something to write when the node stops, after its last request and while its replicas are still open.
+    /// Adds something to write when the node stops, after its last request and while its replicas
+    /// are still open.
     pub fn add_flush(
         &mut self,
         name: &'static str,

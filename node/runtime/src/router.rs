@@ -1,6 +1,6 @@
-//! Finds the customer of a request when identifiers are linked: routes [`signals`], follows pointers for other calls
-//! ([`follow()`]), and carries the steps of merges between nodes ([`peer`]). The protocol is in
-//! [`sojourn_engine::linking`].
+//! Finds the customer of a request when identifiers are linked: routes [`signals`], follows
+//! pointers for other calls ([`follow()`]), and carries the steps of merges between nodes
+//! ([`peer`]). The protocol is in [`sojourn_engine::linking`].
 
 mod follow;
 pub mod peer;

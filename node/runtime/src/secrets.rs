@@ -1,8 +1,8 @@
 //! Decides which secrets a caller may name.
 //!
-//! A secret is named by its location and read by the node, so naming one is as good as reading it: an endpoint sends it to
-//! any host. In a guarded cluster, a workspace is therefore confined to its stored secrets and its own directory
-//! under `secrets.dir`.
+//! A secret is named by its location and read by the node, so naming one is as good as reading it:
+//! an endpoint sends it to any host. In a guarded cluster, a workspace is therefore confined to its
+//! stored secrets and its own directory under `secrets.dir`.
 
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
@@ -16,13 +16,16 @@ use tonic::{Code, Status};
 /// The maximum length of a variable's name or a file's path, in bytes.
 const LOCATION_BYTES: usize = 4_096;
 
-/// Checks that the caller may use the secret in `env` or `file`, and resolves a relative `file` in the workspace's directory.
+/// Checks that the caller may use the secret in `env` or `file`, and resolves a relative `file` in
+/// the workspace's directory.
 ///
-/// `workspace` is `None` for a secret of the whole cluster. `kept` means that the stored object already names this secret
-/// and still uses it for the same destination, which needs no further permission.
+/// `workspace` is `None` for a secret of the whole cluster. `kept` means that the stored object
+/// already names this secret and still uses it for the same destination, which needs no further
+/// permission.
 ///
 /// # Errors
-/// The location is not valid, or it is outside the workspace's directory and the caller lacks `cluster.access`.
+/// The location is not valid, or it is outside the workspace's directory and the caller lacks
+/// `cluster.access`.
 pub fn authorize(
     api: &ApiContext,
     call: &CallContext,
@@ -81,7 +84,8 @@ pub fn authorize(
     ))
 }
 
-/// Compares paths as text, because the file may not exist on this node yet. Only operators can create links in the directory.
+/// Compares paths as text, because the file may not exist on this node yet. Only operators can
+/// create links in the directory.
 fn is_inside(path: &Path, home: &Path) -> bool {
     path.strip_prefix(home).is_ok_and(|rest| {
         let is_name = |part: Component<'_>| matches!(part, Component::Normal(_));

@@ -1,8 +1,9 @@
 //! The signal catalogue and the live feed.
 //!
-//! Signals that concern no customer never reach a log, so neither can be derived from replicated state. Instead, each
-//! node notes the signals for which it issues receipts. Catalogues merge by keeping the newest of each entry, so every
-//! node can save the whole cluster's and no decision depends on it ([`sync`]).
+//! Signals that concern no customer never reach a log, so neither can be derived from replicated
+//! state. Instead, each node notes the signals for which it issues receipts. Catalogues merge by
+//! keeping the newest of each entry, so every node can save the whole cluster's and no decision
+//! depends on it ([`sync`]).
 
 mod describe;
 mod feed;
@@ -38,7 +39,8 @@ const SHAPES: usize = 4_096;
 pub struct SignalTypes {
     file: PathBuf,
     retention: Option<Span>,
-    /// Hashes of a shape and the second in which it was recorded. Further signals of that shape in that second are skipped.
+    /// Hashes of a shape and the second in which it was recorded. Further signals of that shape in
+    /// that second are skipped.
     recorded: Box<[AtomicU64]>,
     store: Mutex<Store>,
     feed: Feed,
@@ -79,7 +81,8 @@ impl ReceiptObserver for SignalTypes {
 }
 
 impl SignalTypes {
-    /// Loads the catalogue of a data directory. A damaged file is replaced, because signals and other nodes refill it.
+    /// Loads the catalogue of a data directory. A damaged file is replaced, because signals and
+    /// other nodes refill it.
     pub fn open(dir: &Path, retention: Option<Span>) -> Arc<SignalTypes> {
         let file = dir.join(FILE);
         let started = clock::wall().0;
@@ -126,8 +129,8 @@ impl SignalTypes {
         self.store.lock().last_seen(space, kind)
     }
 
-    /// A warning and advice, if signals that a card or audience would count have been discarded. `counts` is given each
-    /// type, and the last time at which one was.
+    /// A warning and advice, if signals that a card or audience would count have been discarded.
+    /// `counts` is given each type, and the last time at which one was.
     pub fn discard_warning(
         &self,
         space: &str,
@@ -177,7 +180,8 @@ impl SignalTypes {
         Seen { types: types.collect(), customer, incomplete: listed.incomplete }
     }
 
-    /// Drops a workspace's example values and live feed up to a time, because any of them may be an erased customer's.
+    /// Drops a workspace's example values and live feed up to a time, because any of them may be an
+    /// erased customer's.
     pub fn forget_values(&self, space: &str, until: i64) {
         self.store.lock().forget_examples(space, until);
         self.feed.forget(space, until);
@@ -204,7 +208,8 @@ impl SignalTypes {
         self.store.lock().changes(since)
     }
 
-    /// The types of which signals have been discarded, for a backup. Their fields are left out, as they may be personal data.
+    /// The types of which signals have been discarded, for a backup. Their fields are left out, as
+    /// they may be personal data.
     pub fn discarded(&self) -> stored::SeenSignals {
         let mut all = self.changes(0);
         for workspace in &mut all.workspaces {

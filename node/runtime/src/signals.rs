@@ -51,13 +51,15 @@ pub async fn send_own(api: &ApiContext, workspace: &str, signal: v1::Signal) -> 
     matches!(result, Some(v1::item_result::Result::Receipt(_)))
 }
 
-/// Sends signals in order, and returns a result for each. It fails only if they are too many or too large.
+/// Sends signals in order, and returns a result for each. It fails only if they are too many or too
+/// large.
 pub fn send_batch(
     api: &ApiContext,
     call: CallContext,
     request: v1::SendBatchRequest,
 ) -> Outcome<'_, v1::SendBatchResponse> {
-    // Behind the box, this is compiled here, with full optimisation, and not in each crate that awaits it.
+    // Behind the box, this is compiled here, with full optimisation, and not in each crate that
+    // awaits it.
     Box::pin(submit_batch(api, call, request))
 }
 
@@ -86,7 +88,8 @@ async fn submit_batch(
         call.add_trace(&mut signal);
         match prepare(api, &mut access, &request.workspace, Some(signal)) {
             Ok((customer, input)) => {
-                // A batch may exceed one customer's in-flight limit, in which case its signals wait.
+                // A batch may exceed one customer's in-flight limit, in which case its signals
+                // wait.
                 let responder = Responder::stream(number as u64, tx.clone());
                 let whole_batch = || match count {
                     1 => admit_one(api, &call, &customer.workspace, &input),
@@ -120,7 +123,8 @@ async fn submit_batch(
     Ok(v1::SendBatchResponse { results })
 }
 
-/// Admits one signal. An opt-out is exempt from the quota, so the caller must not let it overtake an older consent.
+/// Admits one signal. An opt-out is exempt from the quota, so the caller must not let it overtake
+/// an older consent.
 ///
 /// # Errors
 /// As for [`admit`].
@@ -149,8 +153,9 @@ pub fn count(metrics: &Metrics, call: &CallContext, reply: &Reply) {
     }
 }
 
-/// Submits one signal of several. While its customer or shard is overloaded, it waits, so that the signals stay in order. A
-/// forwarded signal does not wait, because other customers' signals are behind it.
+/// Submits one signal of several. While its customer or shard is overloaded, it waits, so that the
+/// signals stay in order. A forwarded signal does not wait, because other customers' signals are
+/// behind it.
 pub async fn submit_in_turn(
     api: &ApiContext,
     customer: CustomerKey,

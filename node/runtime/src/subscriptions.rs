@@ -12,7 +12,8 @@ pub enum Subject {
     Report(String),
     /// The workspace's alerts.
     Alerts,
-    /// The scheduled report of this dashboard goes to these external addresses, any of which may be the person's own.
+    /// The scheduled report of this dashboard goes to these external addresses, any of which may be
+    /// the person's own.
     ExternalReport(String, Vec<String>),
 }
 

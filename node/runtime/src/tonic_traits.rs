@@ -1,10 +1,10 @@
-//! Implements tonic's service traits for the services outside the table of RPCs: those of the peer port, and `Setup`
-//! before the node has a cluster.
+//! Implements tonic's service traits for the services outside the table of RPCs: those of the peer
+//! port, and `Setup` before the node has a cluster.
 
 /// Implements each method of a service by calling the type's own method of that name.
 ///
-/// Unlike `#[tonic::async_trait]`, this lets the compiler cache its proofs that the futures are `Send`, which saves
-/// build time.
+/// Unlike `#[tonic::async_trait]`, this lets the compiler cache its proofs that the futures are
+/// `Send`, which saves build time.
 #[macro_export]
 macro_rules! serve {
     (impl $($trait:ident)::+ for $service:ty {

@@ -1,5 +1,5 @@
-//! Decides which workspaces exist and are open, and applies the quotas that are checked when a request arrives.
-//! [`sojourn_engine::quota`] applies the daily ones.
+//! Decides which workspaces exist and are open, and applies the quotas that are checked when a
+//! request arrives. [`sojourn_engine::quota`] applies the daily ones.
 
 pub(crate) mod exchange;
 pub mod usage;
@@ -34,7 +34,8 @@ pub fn exists(api: &ApiContext, state: &CatalogState, name: &str) -> bool {
     name == DEFAULT || state.workspaces.get(name).is_some() || names(api, state).contains(name)
 }
 
-/// A workspace's record, or the default settings if it has none. In an open cluster every name is a workspace.
+/// A workspace's record, or the default settings if it has none. In an open cluster every name is a
+/// workspace.
 ///
 /// # Errors
 /// The cluster is guarded and the workspace does not exist.
@@ -64,7 +65,8 @@ pub fn require_open(api: &ApiContext, name: &str) -> Result<(), Status> {
 /// Checks that a request which needs `permission` may run in the workspace that it names.
 ///
 /// # Errors
-/// As for [`require_open`], except that a deleted workspace can still be restored, audited and locked down.
+/// As for [`require_open`], except that a deleted workspace can still be restored, audited and
+/// locked down.
 pub(crate) fn require_usable(
     api: &ApiContext,
     name: &str,
@@ -104,8 +106,8 @@ pub fn closed(record: &v1::Workspace) -> Status {
     errors::with_reason(Code::FailedPrecondition, "workspace_deleted", text)
 }
 
-/// Admits all of `count` signals from outside the cluster, or none of them. A batch that was admitted in part might never
-/// get through, because HTTP senders repeat all of it.
+/// Admits all of `count` signals from outside the cluster, or none of them. A batch that was
+/// admitted in part might never get through, because HTTP senders repeat all of it.
 ///
 /// # Errors
 /// The reply for each signal, if the workspace is deleted or over its quota of signals per second.

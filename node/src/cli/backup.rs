@@ -21,16 +21,19 @@ use std::path::{Path, PathBuf};
 /// Create, list, check and delete backups
 #[derive(Debug, clap::Args)]
 pub struct BackupArgs {
-    /// Backup location: a local directory or s3://BUCKET/PREFIX [default: backup.to in the configuration]
+    /// Backup location: a local directory or s3://BUCKET/PREFIX [default: backup.to in the
+    /// configuration]
     #[arg(long, visible_alias = "from", global = true, value_name = "PLACE")]
     to: Option<String>,
     /// Configuration file
     #[arg(long, env = "SOJOURN_CONFIG", global = true, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Source of the credentials for a bucket [default: backup.credentials in the configuration, or keys]
+    /// Source of the credentials for a bucket [default: backup.credentials in the configuration, or
+    /// keys]
     #[arg(long, global = true, value_name = "SOURCE")]
     credentials: Option<BucketCredentials>,
-    /// Key file that encrypts and decrypts the backups [default: backup.key_file in the configuration]
+    /// Key file that encrypts and decrypts the backups [default: backup.key_file in the
+    /// configuration]
     #[arg(long, global = true, value_name = "FILE")]
     key_file: Option<PathBuf>,
     #[command(subcommand)]
@@ -44,7 +47,8 @@ enum BackupCommand {
         /// Include all history, not just what was added since the last backup
         #[arg(long)]
         full: bool,
-        /// Delete this cluster's backups after this many days, even those that were meant to be kept longer [default: backup.keep_days, or 35]
+        /// Delete this cluster's backups after this many days, even those that were meant to be
+        /// kept longer [default: backup.keep_days, or 35]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
         keep_days: Option<u16>,
     },
@@ -61,7 +65,8 @@ enum BackupCommand {
         #[arg(long)]
         restore: bool,
     },
-    /// Delete the expired backups of a cluster that no longer runs, keeping the records of erasures and consent
+    /// Delete the expired backups of a cluster that no longer runs, keeping the records of erasures
+    /// and consent
     Delete {
         /// The cluster, as shown by `backup list`; the first few characters are enough
         #[arg(long, value_name = "ID", value_parser = clap::builder::NonEmptyStringValueParser::new())]
@@ -83,7 +88,8 @@ enum BackupCommand {
 /// Create a new cluster's data directory from a backup or from stopped nodes
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
-    /// Backup location (a directory or s3://BUCKET/PREFIX), or the data directories of all stopped nodes that survived
+    /// Backup location (a directory or s3://BUCKET/PREFIX), or the data directories of all stopped
+    /// nodes that survived
     #[arg(value_name = "PLACE", required = true)]
     from: Vec<String>,
     /// Data directory to create
@@ -92,7 +98,8 @@ pub struct RestoreArgs {
     /// Backup ID [default: the newest]
     #[arg(long, value_name = "ID")]
     at: Option<String>,
-    /// Restore a backup of this cluster. Required if several write to the same place, unless --at is given
+    /// Restore a backup of this cluster. Required if several write to the same place, unless --at
+    /// is given
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
     /// Leave out people, service accounts and tokens, and require no credentials; for test copies

@@ -100,7 +100,8 @@ struct Company {
     next_number: usize,
 }
 
-/// Loads what the workspace lacks and prints a summary. Returns `None` if the workspace has the user's own journeys.
+/// Loads what the workspace lacks and prints a summary. Returns `None` if the workspace has the
+/// user's own journeys.
 async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Option<Company>, Error> {
     let journeys = client.journeys().await?;
     let contents = seed::contents(&journeys);

@@ -1,4 +1,5 @@
-//! Generates docs/cli.md from the command-line definitions, so that the reference and `--help` always agree.
+//! Generates docs/cli.md from the command-line definitions, so that the reference and `--help`
+//! always agree.
 
 use super::help;
 use clap::{Arg, Command};
@@ -58,7 +59,8 @@ pub fn markdown(mut root: Command) -> String {
 
 struct Page {
     text: String,
-    /// Groups of options that have their own heading in `--help`. Each is listed once, at the end of the page.
+    /// Groups of options that have their own heading in `--help`. Each is listed once, at the end
+    /// of the page.
     shared: Vec<(String, String)>,
 }
 
@@ -85,7 +87,8 @@ impl Page {
             let _ = writeln!(self.text, "\n```sh\n{examples}\n```");
         }
 
-        // A command group may have global options of its own, which belong with each of its commands.
+        // A command group may have global options of its own, which belong with each of its
+        // commands.
         let arguments = || {
             let all = command.get_arguments();
             all.filter(|arg| !arg.is_hide_set() && arg.get_id() != "help")
@@ -105,7 +108,8 @@ impl Page {
         }
     }
 
-    /// Returns a link to the shared list of `options`, or the options themselves if the heading already has others.
+    /// Returns a link to the shared list of `options`, or the options themselves if the heading
+    /// already has others.
     fn share(&mut self, heading: &str, options: String) -> String {
         match self.shared.iter().find(|(known, _)| known == heading) {
             Some((_, known)) if *known != options => return options,

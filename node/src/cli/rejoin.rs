@@ -9,8 +9,8 @@ use std::process::Command;
 
 /// Replaces the process if `error` is a removal and `cluster.rejoin` is set, and otherwise returns.
 ///
-/// A new program image guarantees that nothing of the old node still writes to the directory. The process ID stays the
-/// same, so a service manager sees no failure.
+/// A new program image guarantees that nothing of the old node still writes to the directory. The
+/// process ID stays the same, so a service manager sees no failure.
 pub(super) fn if_removed(config: &Config, error: &NodeError) {
     if !config.cluster.rejoin || !error.is_removal() {
         return;

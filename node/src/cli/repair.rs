@@ -60,7 +60,8 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     let mut addresses = peers_file::addresses(&peers_file);
     addresses.extend(note.iter().filter_map(|note| note.witness.clone()));
     addresses.extend(args.join.iter().cloned());
-    // A single node may list only itself in `cluster.join`, so that counts only if the file is lost.
+    // A single node may list only itself in `cluster.join`, so that counts only if the file is
+    // lost.
     if !addresses.is_empty() || peers_file.starts.is_empty() {
         addresses.extend(config.cluster.join.iter().cloned());
     }

@@ -82,7 +82,8 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
     until_stopped(node, &stop, end_with_stdin, Some(&config)).await
 }
 
-/// Ends the process after `limits.disk_stall_seconds`, even during shutdown. Dropping the node would wait for the write.
+/// Ends the process after `limits.disk_stall_seconds`, even during shutdown. Dropping the node
+/// would wait for the write.
 fn exit_if_disk_stalls(node: &Node, config: &Config) {
     let seconds = config.limits.disk_stall_seconds;
     let dir = config.data.dir.clone();
@@ -175,7 +176,8 @@ pub async fn dev(args: DevArgs) -> ServerExit {
     exit
 }
 
-/// Writes the tutorial's journey to a temporary directory, because an installation does not include the examples.
+/// Writes the tutorial's journey to a temporary directory, because an installation does not include
+/// the examples.
 fn write_sample_journey() -> std::io::Result<(tempfile::TempDir, PathBuf)> {
     const WELCOME: &str =
         include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/welcome/journey.yaml"));
@@ -316,7 +318,8 @@ pub(super) async fn client(server: &str) -> Result<Client, String> {
 async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
     let started = tokio::select! {
         started = Node::start(config) => started,
-        // Stopping here is safe: nothing has been acknowledged, and the next start redoes any partial work.
+        // Stopping here is safe: nothing has been acknowledged, and the next start redoes any
+        // partial work.
         () = stop.asked() => {
             eprintln!("stopped during startup");
             return Err(ServerExit::Done);
@@ -373,7 +376,8 @@ async fn until_stopped(
     ServerExit::Done
 }
 
-/// The name by which this program was invoked, for commands that the user runs from the same directory.
+/// The name by which this program was invoked, for commands that the user runs from the same
+/// directory.
 pub(super) fn program() -> String {
     std::env::args().next().unwrap_or_else(|| "sojourn".to_owned())
 }

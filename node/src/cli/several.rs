@@ -1,6 +1,8 @@
-//! Runs several local nodes for development, each as a process of this binary with its own data directory.
+//! Runs several local nodes for development, each as a process of this binary with its own data
+//! directory.
 //!
-//! It manages them from outside, by reading their output, calling their API and sending them signals.
+//! It manages them from outside, by reading their output, calling their API and sending them
+//! signals.
 
 use sojourn_node_runtime::config::Config;
 use sojourn_proto::v1;
@@ -63,7 +65,8 @@ struct Process {
     number: u16,
     child: Child,
     addresses: watch::Receiver<Addresses>,
-    /// The node runs while this stays open. It is kept outside `Child`, whose `wait` would close it.
+    /// The node runs while this stays open. It is kept outside `Child`, whose `wait` would close
+    /// it.
     _alive: Option<ChildStdin>,
 }
 
@@ -163,7 +166,8 @@ impl Several {
             addresses.peer.unwrap_or_default()
         };
         let mut processes = vec![first];
-        // Start the existing nodes without waiting, because each may need the others for a majority.
+        // Start the existing nodes without waiting, because each may need the others for a
+        // majority.
         let (known, new): (Vec<u16>, Vec<u16>) =
             (2..=count).partition(|number| folder(config, *number).exists());
         for number in known {

@@ -3,8 +3,8 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// A request to stop the process. Install it first: the kernel ignores unhandled signals to a container's PID 1, and a signal
-/// during a slow start must count too.
+/// A request to stop the process. Install it first: the kernel ignores unhandled signals to a
+/// container's PID 1, and a signal during a slow start must count too.
 #[derive(Clone)]
 pub struct StopSignal(CancellationToken);
 

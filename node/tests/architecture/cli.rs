@@ -1,4 +1,5 @@
-//! The CLI's modules form layers: shared helpers below, commands above, and no import cycles. Its help and verbs are consistent.
+//! The CLI's modules form layers: shared helpers below, commands above, and no import cycles. Its
+//! help and verbs are consistent.
 
 use clap::CommandFactory;
 use sojourn_node::cli::{CommandLine, help};
@@ -6,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-/// The first segment of each path that starts with `root`, including those in a group such as `{a, b::{c, d}}`.
+/// The first segment of each path that starts with `root`, including those in a group such as
+/// `{a, b::{c, d}}`.
 fn names_after(root: &str, code: &str) -> Vec<String> {
     let word = |text: &str| -> String {
         text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()

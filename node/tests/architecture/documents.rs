@@ -177,7 +177,8 @@ fn every_link_leads_somewhere() {
     assert!(seen >= 10, "{seen} links");
 }
 
-/// Every `sojourn …` in a `sh` block is a command line that the binary takes, and the files that it names are there.
+/// Every `sojourn …` in a `sh` block is a command line that the binary takes, and the files that it
+/// names are there.
 #[test]
 fn every_command_in_the_documents_can_be_typed() {
     let root = root();

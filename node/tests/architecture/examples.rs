@@ -59,7 +59,8 @@ fn every_test_file_of_an_example_passes() {
     }
 }
 
-/// The page for designers: each journey in it is complete, and each test file in it is for the journey above it.
+/// The page for designers: each journey in it is complete, and each test file in it is for the
+/// journey above it.
 #[test]
 fn the_journeys_of_the_language_page_compile_and_pass() {
     let pages = [

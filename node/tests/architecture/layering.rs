@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::process::Command;
 
-/// The crates of ours that each one may use, including to build and to test. All names but `chaos-tests` have the prefix
-/// `sojourn-`.
+/// The crates of ours that each one may use, including to build and to test. All names but
+/// `chaos-tests` have the prefix `sojourn-`.
 #[rustfmt::skip]
 const ALLOWED: [(&str, &str); 20] = [
     ("proto", ""),
@@ -23,8 +23,8 @@ const ALLOWED: [(&str, &str); 20] = [
     ("node-allocator", "cluster"),
     ("node-runtime", "proto journey cluster engine sdk"),
     ("node-journeys", "proto journey paths cluster engine formats node-runtime"),
-    // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces that a vendor reports
-    // to the suppression list.
+    // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces
+    // that a vendor reports to the suppression list.
     ("node-intake", "proto journey engine sdk formats node-runtime node-journeys node-messaging"),
     ("node-messaging", "proto journey engine formats node-runtime node-journeys"),
     ("node-insight", "proto journey paths cluster engine formats node-runtime node-journeys"),
@@ -42,7 +42,8 @@ fn full_name(name: &str) -> String {
     }
 }
 
-/// The libraries that the journey rules may use. None has side effects, and adding one must be deliberate.
+/// The libraries that the journey rules may use. None has side effects, and adding one must be
+/// deliberate.
 const PURE: [&str; 14] = [
     "cel",
     "jiff",
@@ -117,8 +118,8 @@ fn server_sources() -> Vec<PathBuf> {
     files
 }
 
-/// A feature that only tests turn on would make `cargo test` compile a library again after `cargo run` has built it, along
-/// with everything that uses it.
+/// A feature that only tests turn on would make `cargo test` compile a library again after
+/// `cargo run` has built it, along with everything that uses it.
 #[test]
 fn the_tests_reuse_the_build_of_the_demo() {
     let tree = |edges| {
@@ -216,7 +217,8 @@ fn the_rules_cannot_touch_the_world() {
         .collect();
     let strange: Vec<&&str> = used.iter().filter(|d| !PURE.contains(d)).collect();
     assert!(strange.is_empty(), "`journey` is pure, and these are not known to be: {strange:?}");
-    // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the environment.
+    // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the
+    // environment.
     let lint = crate::read("journey/clippy.toml");
     for banned in [
         "std::time::SystemTime",
@@ -269,7 +271,8 @@ fn only_the_servers_own_commands_use_the_cli() {
     assert!(users.is_empty(), "{users:?}");
 }
 
-/// A comparison would silently exclude a new kind, where a property or an exhaustive match forces a decision.
+/// A comparison would silently exclude a new kind, where a property or an exhaustive match forces a
+/// decision.
 #[test]
 fn action_kinds_are_never_compared() {
     let mut found = Vec::new();

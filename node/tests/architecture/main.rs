@@ -1,5 +1,5 @@
-//! Checks that need no server: crate layering, the accuracy of the documentation and examples, and the stability of customer
-//! hashes.
+//! Checks that need no server: crate layering, the accuracy of the documentation and examples, and
+//! the stability of customer hashes.
 
 mod cli;
 mod documents;
@@ -26,7 +26,8 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
 }
 
-/// All files under a folder whose name has one of the endings, sorted; build results and hidden folders are left out.
+/// All files under a folder whose name has one of the endings, sorted; build results and hidden
+/// folders are left out.
 fn files(folder: &Path, endings: &[&str]) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut open = vec![folder.to_owned()];

@@ -1,6 +1,7 @@
-//! Everything that programs use of a released version must stay: the API, commands and their flags, and configuration keys.
-//! `released/` has a folder for each release, which is never edited. Metrics, `--json` output and stored data are covered by
-//! the tests in `compatibility` in `chaos-tests`.
+//! Everything that programs use of a released version must stay: the API, commands and their flags,
+//! and configuration keys. `released/` has a folder for each release, which is never edited.
+//! Metrics, `--json` output and stored data are covered by the tests in `compatibility` in
+//! `chaos-tests`.
 
 use crate::read;
 use clap::CommandFactory;

@@ -1,5 +1,5 @@
-//! Compile-time checks that the SDK of each release is still there. The macros expand a release's list of items into code
-//! that uses each item as a program would.
+//! Compile-time checks that the SDK of each release is still there. The macros expand a release's
+//! list of items into code that uses each item as a program would.
 
 /// Each function accepts these arguments and returns this type. The owner is a type or a module.
 macro_rules! functions {

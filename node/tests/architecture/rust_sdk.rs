@@ -1,4 +1,5 @@
-//! Checks docs/reference/rust-sdk.md: the SDK is small without the commands, and the example compiles from a git URL.
+//! Checks docs/reference/rust-sdk.md: the SDK is small without the commands, and the example
+//! compiles from a git URL.
 
 use crate::examples::blocks;
 use crate::{read, root};
@@ -6,7 +7,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-/// The maximum number of crates in the SDK's dependency tree without the commands, including itself and any repeats.
+/// The maximum number of crates in the SDK's dependency tree without the commands, including itself
+/// and any repeats.
 const MOST: usize = 155;
 
 fn cargo(folder: &Path) -> Command {

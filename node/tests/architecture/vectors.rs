@@ -1,4 +1,5 @@
-//! Customer hashes must never change. The vectors in `proto/vectors` come from an independent implementation.
+//! Customer hashes must never change. The vectors in `proto/vectors` come from an independent
+//! implementation.
 
 use serde::Deserialize;
 use sojourn_journey::data::identifier::customer_hash;

@@ -1,4 +1,5 @@
-//! Customers who are inactive for the deduplication window are evicted from memory, without any visible effect.
+//! Customers who are inactive for the deduplication window are evicted from memory, without any
+//! visible effect.
 
 use super::support::*;
 use futures::TryStreamExt;
@@ -207,7 +208,8 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
     server.stop();
 }
 
-/// A signal that concerns none of a known customer's executions returns `no_match`, but is still recorded.
+/// A signal that concerns none of a known customer's executions returns `no_match`, but is still
+/// recorded.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_known_and_not_concerned_gets_no_match() {
     let folder = tempfile::tempdir().unwrap();

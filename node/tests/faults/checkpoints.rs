@@ -11,7 +11,8 @@ use std::time::Instant;
 const OFTEN: &[(&str, &str)] =
     &[("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1"), ("SOJOURN_LIMITS__DISK_FREE_MIN", "0")];
 
-/// Creates a folder that depends on its checkpoints: the log is purged before them, and has entries after them.
+/// Creates a folder that depends on its checkpoints: the log is purged before them, and has entries
+/// after them.
 async fn used_folder(dir: &Path) -> (Acknowledged, Vec<String>) {
     let until = Instant::now() + PATIENCE;
     let mut acknowledged = Acknowledged::new();

@@ -1,4 +1,5 @@
-//! A signal that precedes its execution either counts or is explained by `why`, even if the node is killed in between.
+//! A signal that precedes its execution either counts or is explained by `why`, even if the node is
+//! killed in between.
 
 use super::support::*;
 use sojourn_client::{ExecutionRef, Identifier, Outcome, Read, Signal, UnmatchedFilter};

@@ -1,4 +1,5 @@
-//! A torn end of the log is cut and reported; damage elsewhere is refused until the operator decides.
+//! A torn end of the log is cut and reported; damage elsewhere is refused until the operator
+//! decides.
 
 use super::support::*;
 use sojourn_cluster::repair::inspect;
@@ -12,8 +13,9 @@ fn newest(dir: &Path) -> FileScan {
     of_row.next_back().expect("a file")
 }
 
-/// The end of the records written so far. Tests must use this rather than a fraction of the file, because a record can hold any
-/// number of signals and damage to the last one counts as a torn write.
+/// The end of the records written so far. Tests must use this rather than a fraction of the file,
+/// because a record can hold any number of signals and damage to the last one counts as a torn
+/// write.
 fn written(dir: &Path) -> u64 {
     // the log of a running server is locked
     let copy = tempfile::tempdir().expect("a folder");
@@ -105,7 +107,8 @@ async fn damage_in_the_middle_is_refused_shown_and_cut_when_asked() {
     assert_eq!((report.started, report.active), (30, 30));
 }
 
-/// The log may be damaged where a checkpoint covers it: then only what came after the checkpoint is lost.
+/// The log may be damaged where a checkpoint covers it: then only what came after the checkpoint is
+/// lost.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
     let folder = tempfile::tempdir().unwrap();
@@ -164,7 +167,8 @@ async fn a_log_that_is_missing_is_not_begun_again() {
     let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
     ended.refuses(&["the log is missing", "restore the data directory"]);
     assert!(!dir.join("log").exists());
-    // It also refuses if only the node's identity remains, as it would create a second cluster with the same ID.
+    // It also refuses if only the node's identity remains, as it would create a second cluster with
+    // the same ID.
     for part in ["history", "checkpoints"] {
         std::fs::rename(dir.join(part), folder.path().join(part)).unwrap();
     }

@@ -65,7 +65,8 @@ pub struct Ended {
 }
 
 impl Ended {
-    /// Asserts that the server logged an error with all of `words`, and exited with the code for unsafe data.
+    /// Asserts that the server logged an error with all of `words`, and exited with the code for
+    /// unsafe data.
     pub fn refuses(&self, words: &[&str]) {
         self.ends(5, words);
     }

@@ -15,7 +15,8 @@ entry: [{ on: web.signup }]
 stages: [{ stage: waiting, transitions: [{ to: done, on: web.login }] }, { stage: done, end: done }]
 ";
 
-/// Publishes `text` as the journey `welcome` in the catalog of a stopped node, without compiling it.
+/// Publishes `text` as the journey `welcome` in the catalog of a stopped node, without compiling
+/// it.
 async fn publish_unchecked(dir: &Path, text: String) {
     let history = Store::open(&dir.join("history")).expect("history opens");
     let machine = Arc::new(CatalogMachine::new(Arc::new(history)));

@@ -31,7 +31,8 @@ async fn until_all_report(members: &[Member], differ: bool) {
     }
 }
 
-/// Marks shard 0 for a backup while the replica of its owner, or of a follower, differs from the other two.
+/// Marks shard 0 for a backup while the replica of its owner, or of a follower, differs from the
+/// other two.
 async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), tonic::Status> {
     until("a mark during which the owner stays", async || {
         let before = status(&members[0]).await.shards.remove(0);

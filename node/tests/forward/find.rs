@@ -1,4 +1,5 @@
-//! Finding executions and customers: filters, orders, counts, timelines; through any node, whichever owns them.
+//! Finding executions and customers: filters, orders, counts, timelines; through any node,
+//! whichever owns them.
 
 use crate::support::{Member, cluster, key, publish, reference, send, signal, stop};
 use sojourn_proto::v1;
@@ -41,8 +42,8 @@ fn at(customer: i64, id: &str, kind: &str, time: i64) -> v1::Signal {
     }
 }
 
-/// Two nodes, the first of which has all replicas. Those whose number is a multiple of 3 are in the second stage, multiples
-/// of 4 have ended.
+/// Two nodes, the first of which has all replicas. Those whose number is a multiple of 3 are in the
+/// second stage, multiples of 4 have ended.
 async fn filled() -> (Vec<Member>, i64) {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;

@@ -1,4 +1,5 @@
-//! A node that fails in the background says so, in the status that any node reports and in its metrics.
+//! A node that fails in the background says so, in the status that any node reports and in its
+//! metrics.
 
 use crate::support::{Member, PATIENCE, channel, config, until};
 use sojourn_node::node::Node;

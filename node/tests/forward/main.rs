@@ -1,5 +1,5 @@
-//! Tests both ports and request forwarding with real nodes on loopback. When the first node has all replicas, the others must
-//! forward.
+//! Tests both ports and request forwarding with real nodes on loopback. When the first node has all
+//! replicas, the others must forward.
 
 mod catalog;
 mod clients;

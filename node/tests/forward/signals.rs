@@ -171,7 +171,8 @@ async fn a_forwarded_call_is_not_forwarded_again_and_only_nodes_may_say_that_it_
         metadata.insert("sojourn-forwarded", "1".parse().unwrap());
         request
     };
-    // A client's request is forwarded to the owner even if it claims to have been forwarded already.
+    // A client's request is forwarded to the owner even if it claims to have been forwarded
+    // already.
     members[1].signals().send(forwarded("a", "t.start")).await.unwrap();
     let mut peer = v1::signals_client::SignalsClient::new(members[1].peer());
     let status = peer.send(forwarded("b", "t.step")).await.unwrap_err();

@@ -57,7 +57,8 @@ async fn who_took_which_way_to_the_same_stage() {
     let first = [way(0, 1), way(1, 2), hand.clone()];
     assert_eq!(ways(&members[0], 1).await, first);
 
-    // The new version renumbers its transitions. Remaining ones are matched, and a removed one is counted without a place.
+    // The new version renumbers its transitions. Remaining ones are matched, and a removed one is
+    // counted without a place.
     let text = LINE.replace("      - { to: done, on: t.end }\n", "");
     assert_eq!(publish(&members[0], &text).await.version, 2);
     end("e", "t.pay").await;

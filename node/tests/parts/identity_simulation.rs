@@ -1,7 +1,9 @@
-//! Seeded simulations of node identity: nodes restart, change addresses and lose disks, and copies of their folders are
-//! started. There must be one cluster, whose nodes find each other and never admit a copy.
+//! Seeded simulations of node identity: nodes restart, change addresses and lose disks, and copies
+//! of their folders are started. There must be one cluster, whose nodes find each other and never
+//! admit a copy.
 //!
-//! `SOJOURN_SEEDS=1..2001` runs other seeds. The simulations change the catalog directly, without Raft.
+//! `SOJOURN_SEEDS=1..2001` runs other seeds. The simulations change the catalog directly, without
+//! Raft.
 
 mod process;
 
@@ -10,7 +12,8 @@ use sojourn_node::identity::founder::Obstacle;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The time allowed for recovering from a fault. It spans several beats, so that an earlier copy is recognised.
+/// The time allowed for recovering from a fault. It spans several beats, so that an earlier copy is
+/// recognised.
 const SETTLED_AFTER: Duration = Duration::from_secs(25);
 
 struct World {
@@ -152,7 +155,8 @@ impl World {
         }
     }
 
-    /// A node starts with `--bootstrap` on an empty folder, while the others run or before they do. Then it joins as a new node.
+    /// A node starts with `--bootstrap` on an empty folder, while the others run or before they do.
+    /// Then it joins as a new node.
     async fn lose_disk(&mut self) {
         let alone = self.below(2) == 0;
         self.story += if alone { ", a disk lost in an outage" } else { ", a disk lost" };

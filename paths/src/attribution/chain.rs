@@ -1,5 +1,5 @@
-//! A first-order Markov chain from the start, through the touches, to conversion or loss, with the observed transition
-//! probabilities.
+//! A first-order Markov chain from the start, through the touches, to conversion or loss, with the
+//! observed transition probabilities.
 
 use super::Path;
 
@@ -7,7 +7,8 @@ use super::Path;
 pub(super) struct Chain {
     /// The probability that a path ends in a conversion.
     pub conversion: f64,
-    /// Each channel's removal effect: the fraction of conversions lost if paths that reach the channel never convert.
+    /// Each channel's removal effect: the fraction of conversions lost if paths that reach the
+    /// channel never convert.
     pub effects: Vec<f64>,
 }
 
@@ -43,8 +44,9 @@ impl Chain {
         let conversion = from(channels);
         let effects = (0..channels)
             .map(|channel| {
-                // Removing a channel loses P(reaching it) * P(converting from it). The first factor is its expected visits from
-                // the start, divided by its expected visits from itself.
+                // Removing a channel loses P(reaching it) * P(converting from it). The first factor
+                // is its expected visits from the start, divided by its expected visits from
+                // itself.
                 let gets_there = visits[channels][channel] / visits[channel][channel];
                 if conversion > 0.0 { gets_there * from(channel) / conversion } else { 0.0 }
             })
@@ -53,8 +55,9 @@ impl Chain {
     }
 }
 
-/// Computes the fundamental matrix `(I - steps)^-1` by Gauss-Jordan elimination. It gives the expected number of visits to
-/// each state from each state. The rows are weakly diagonally dominant, so pivots stay positive and no rows need swapping.
+/// Computes the fundamental matrix `(I - steps)^-1` by Gauss-Jordan elimination. It gives the
+/// expected number of visits to each state from each state. The rows are weakly diagonally
+/// dominant, so pivots stay positive and no rows need swapping.
 fn visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
     let size = steps.len();
     let mut rows: Vec<Vec<f64>> = steps

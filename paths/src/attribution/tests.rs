@@ -1,4 +1,5 @@
-//! Checks attribution against worked examples, and removal effects against a step-by-step simulation of the chain.
+//! Checks attribution against worked examples, and removal effects against a step-by-step
+//! simulation of the chain.
 
 use super::*;
 use serde_json::json;
@@ -34,7 +35,8 @@ fn rules_share_conversions_as_their_names_say() {
 
 #[test]
 fn the_chain_loses_what_went_through_a_channel() {
-    // Paths start at a (2/3) or b (1/3). From a, half continue to b and half are lost. From b, all convert.
+    // Paths start at a (2/3) or b (1/3). From a, half continue to b and half are lost. From b, all
+    // convert.
     let report = touches(&[("a > b", 1, 0), ("a", 0, 1), ("b", 1, 0)]).report();
     assert_eq!(report["markov"]["p_conversion"], 0.666667);
     // Without a, only one path in three converts. Without b, none does.
@@ -44,7 +46,8 @@ fn the_chain_loses_what_went_through_a_channel() {
     assert_eq!(report["models"]["markov_order1"], parts);
 }
 
-/// The conversion probability with one channel removed, computed by following the chain step by step.
+/// The conversion probability with one channel removed, computed by following the chain step by
+/// step.
 fn walked(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
     let mut from: HashMap<&str, Vec<(&str, f64)>> = HashMap::new();
     for (path, conversions, nulls) in paths {

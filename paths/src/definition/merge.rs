@@ -1,11 +1,13 @@
-//! Merges several definitions into one and writes its text. The result covers the past signals of all of them.
+//! Merges several definitions into one and writes its text. The result covers the past signals of
+//! all of them.
 
 use super::{Definition, Repeats, Source, Stage};
 use std::fmt::Write as _;
 
 impl Definition {
-    /// Combines the stages and touchpoints of all definitions, in order. The goal and title come from the first that has
-    /// one, `repeats` comes from the first definition, and the longest inactivity timeout applies.
+    /// Combines the stages and touchpoints of all definitions, in order. The goal and title come
+    /// from the first that has one, `repeats` comes from the first definition, and the longest
+    /// inactivity timeout applies.
     ///
     /// # Errors
     /// `all` is empty, or a stage or variable has conflicting definitions.
@@ -104,7 +106,8 @@ impl Definition {
     }
 }
 
-/// Whether a stage is a plain `on` list without a condition, which can be merged with another such list.
+/// Whether a stage is a plain `on` list without a condition, which can be merged with another such
+/// list.
 fn is_any_of(stage: &Stage) -> bool {
     !stage.on.is_empty() && stage.where_.is_none()
 }

@@ -6,8 +6,8 @@ use crate::trace::Step;
 use std::collections::HashMap;
 
 impl Definition {
-    /// Turns a log of signals into one with a case for each path. Touchpoints get their titles, if the log has them
-    /// ([`LogBuilder::titles`]).
+    /// Turns a log of signals into one with a case for each path. Touchpoints get their titles, if
+    /// the log has them ([`LogBuilder::titles`]).
     pub fn view(&self, log: &Log) -> Log {
         let mut paths = LogBuilder::like(log);
         // Validation guarantees that stage names are unique and not reserved.
@@ -45,7 +45,8 @@ impl Definition {
         let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
         log.each(|case| {
             let mut number = 0;
-            // Adds the path whose last event has the index `at`, and returns the index of the first signal after its end.
+            // Adds the path whose last event has the index `at`, and returns the index of the first
+            // signal after its end.
             let mut finish = |rows: &mut CaseRows, last: Step, at: usize| {
                 let end = self.end(case, at, ends.contains(&last.activity));
                 values.clear();
@@ -108,8 +109,8 @@ impl Definition {
         paths.build()
     }
 
-    /// Returns the index of the last signal that sets values for the path whose last event has the index `at`, or `None`
-    /// if the path never ends.
+    /// Returns the index of the last signal that sets values for the path whose last event has the
+    /// index `at`, or `None` if the path never ends.
     fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> Option<usize> {
         if is_final {
             return Some(at);
@@ -155,7 +156,8 @@ impl Definition {
 struct Meaning {
     /// The first stage whose `on` matches the signal.
     stage: Option<usize>,
-    /// Each stage whose `all` or `sequence` matches the signal, with the matching positions in that list.
+    /// Each stage whose `all` or `sequence` matches the signal, with the matching positions in that
+    /// list.
     parts: Vec<(usize, Vec<usize>)>,
     /// The activity to record if the signal is a touchpoint and reaches no stage.
     touchpoint: Option<Activity>,
@@ -164,8 +166,8 @@ struct Meaning {
 /// A customer's progress through a stage's `all` or `sequence`.
 struct Pattern<'a> {
     of: &'a Stage,
-    /// One entry per listed type. For `all`, the time at which the type last occurred. For `sequence`, the start time of the
-    /// latest partial match that reached this position.
+    /// One entry per listed type. For `all`, the time at which the type last occurred. For
+    /// `sequence`, the start time of the latest partial match that reached this position.
     times: Vec<Option<i64>>,
 }
 
@@ -175,7 +177,8 @@ impl Pattern<'_> {
         Pattern { of, times: vec![None; parts] }
     }
 
-    /// Records a signal that matches the positions in `parts`. If that completes the pattern, resets it and returns `true`.
+    /// Records a signal that matches the positions in `parts`. If that completes the pattern,
+    /// resets it and returns `true`.
     fn came(&mut self, parts: &[usize], time: i64) -> bool {
         let ordered = !self.of.sequence.is_empty();
         // Go backwards, so that one signal cannot advance a sequence by two steps.

@@ -1,4 +1,5 @@
-//! Conditions that select the cases behind a number in a pivot table, funnel, cohort, attribution or volume report.
+//! Conditions that select the cases behind a number in a pivot table, funnel, cohort, attribution
+//! or volume report.
 
 use super::{Condition, Credited, Filter};
 use crate::log::Case;
@@ -20,8 +21,8 @@ use std::cell::RefCell;
 /// The most axes in one condition. Reports have two.
 const MAX_AXES: usize = 4;
 
-/// Finds the events of a case that contribute to a number in a report. Returns each event's position, and any amount that it
-/// added, in millionths.
+/// Finds the events of a case that contribute to a number in a report. Returns each event's
+/// position, and any amount that it added, in millionths.
 pub(crate) type Shares = Box<dyn Fn(&Case<'_>) -> Vec<(usize, Option<i128>)>>;
 
 /// A row or column of a report.
@@ -127,7 +128,8 @@ pub struct Took {
     pub to_s: Option<f64>,
 }
 
-/// A number in the `cohorts` or `retention` report. The first six keys are those of the query's `cohorts`.
+/// A number in the `cohorts` or `retention` report. The first six keys are those of the query's
+/// `cohorts`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct CohortCell {
@@ -188,8 +190,8 @@ impl Filter {
             || self.cohort.as_ref().is_some_and(CohortCell::uses_goals)
     }
 
-    /// Whether this filter drills down into a number in a report. Such a filter applies the query's `where` itself, in the
-    /// same way as that report.
+    /// Whether this filter drills down into a number in a report. Such a filter applies the query's
+    /// `where` itself, in the same way as that report.
     pub(crate) fn applies_where(&self) -> bool {
         self.cell.is_some()
             || self.funnel.is_some()

@@ -25,12 +25,14 @@ pub struct Credited {
     pub channels: Vec<String>,
     /// The attribution report's `window_s`.
     pub window_s: Option<f64>,
-    /// Gives the channel this share of every conversion that has a touch, as the Markov model does with their value.
+    /// Gives the channel this share of every conversion that has a touch, as the Markov model does
+    /// with their value.
     pub share: Option<f64>,
 }
 
 impl Credited {
-    /// Finds a case's conversions for which the channel gets credit, each with the channel's part of its value.
+    /// Finds a case's conversions for which the channel gets credit, each with the channel's part
+    /// of its value.
     pub(crate) fn shares(&self, scope: Scope<'_>) -> Result<Shares, ReportError> {
         let asked = Attribution {
             channels: self.channels.clone(),

@@ -1,5 +1,5 @@
-//! A filter's conditions on properties. They select whole cases, except in a report that counts events, where they select
-//! the events.
+//! A filter's conditions on properties. They select whole cases, except in a report that counts
+//! events, where they select the events.
 
 use super::Filter;
 use crate::log::Log;
@@ -30,7 +30,8 @@ impl Filter {
         named.chain(tested).chain(channel).cloned().chain(variables)
     }
 
-    /// The steps of its funnel, the start and return events of its cohort, and the event in its cell's `after`.
+    /// The steps of its funnel, the start and return events of its cohort, and the event in its
+    /// cell's `after`.
     pub(super) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|depth| &depth.steps);
         let cohort = self.cohort.iter().flat_map(|cell| cell.start.iter().chain(&cell.return_));
@@ -38,7 +39,8 @@ impl Filter {
         funnel.chain(cohort).chain(after.flat_map(|after| [&after.event, &after.then]))
     }
 
-    /// Whether it or a nested condition tests single events, one of which may be a repeat that a definition merges.
+    /// Whether it or a nested condition tests single events, one of which may be a repeat that a
+    /// definition merges.
     pub(crate) fn tests_events(&self) -> bool {
         self.parts().into_iter().any(|part| {
             part.where_.tests_events() || part.event.iter().any(|one| one.where_.tests_changes())
@@ -62,7 +64,8 @@ impl Filter {
         Ok(tests)
     }
 
-    /// The conditions that can be evaluated on a single event: `vars`, `where`, and an `any` or `not` made up only of those.
+    /// The conditions that can be evaluated on a single event: `vars`, `where`, and an `any` or
+    /// `not` made up only of those.
     pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<Test>, ReportError> {
         let all = |filter: &Filter| filter.event_tests(log).map(Test::All);
         let mut tests = self.own_tests(log, Counts::Events)?;

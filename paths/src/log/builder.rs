@@ -74,7 +74,8 @@ impl LogBuilder {
         self.cases.variables = self.variables.len();
     }
 
-    /// Returns the number of a value, for [`CaseId::values`]. The empty text is number 0, which means unknown.
+    /// Returns the number of a value, for [`CaseId::values`]. The empty text is number 0, which
+    /// means unknown.
     pub fn value(&mut self, text: &str) -> u32 {
         let known = self.values.get(text);
         known.unwrap_or_else(|| Arc::make_mut(&mut self.values).add(text))
@@ -142,8 +143,8 @@ impl LogBuilder {
         self.activities.alias(activity, name);
     }
 
-    /// Sets the titles of signal types. Queries may use them, and path definitions show them. A title is ignored if two
-    /// types have it, or if another type is shown under that name.
+    /// Sets the titles of signal types. Queries may use them, and path definitions show them. A
+    /// title is ignored if two types have it, or if another type is shown under that name.
     pub fn titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
         self.activities.add_titles(titles);
     }
@@ -153,8 +154,9 @@ impl LogBuilder {
         self.activities.show_aliases();
     }
 
-    /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths from 1, and
-    /// `whose.values` has only the values of [`Self::constants`]. A case without events is ignored.
+    /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths
+    /// from 1, and `whose.values` has only the values of [`Self::constants`]. A case without events
+    /// is ignored.
     pub fn add_rows(&mut self, whose: CaseId<'_>, path: u32, rows: &CaseRows) {
         self.newest.clear();
         self.newest.extend(rows.now.iter().map(|now| now.latest()));
@@ -164,7 +166,8 @@ impl LogBuilder {
         self.cases.push(whose, path, steps, &rows.cells, None);
     }
 
-    /// Adds a path with the values in `whose`. `last_seen` may be later than its last event if repeats were merged.
+    /// Adds a path with the values in `whose`. `last_seen` may be later than its last event if
+    /// repeats were merged.
     pub(crate) fn add_path(
         &mut self,
         whose: CaseId<'_>,
@@ -224,8 +227,9 @@ impl LogBuilder {
 }
 
 impl Log {
-    /// Returns a copy without the cases whose key `remove` accepts, and with those that `add` adds. Values that only the
-    /// removed cases had are gone too. The time taken is linear in the size of the log.
+    /// Returns a copy without the cases whose key `remove` accepts, and with those that `add` adds.
+    /// Values that only the removed cases had are gone too. The time taken is linear in the size of
+    /// the log.
     pub fn updated(&self, remove: impl Fn(u64) -> bool, add: impl FnOnce(&mut LogBuilder)) -> Log {
         let mut builder =
             LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
@@ -248,8 +252,8 @@ impl Log {
         self.select(|_| true, |case, at| kept[case.activities[at] as usize])
     }
 
-    /// Returns a copy without the matching events and the values that they set. An execution with a matching event is
-    /// dropped entirely.
+    /// Returns a copy without the matching events and the values that they set. An execution with a
+    /// matching event is dropped entirely.
     pub(crate) fn without(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
         let mut kept = LogBuilder { activities: self.activities.clone(), ..LogBuilder::like(self) };
         let mut rows = CaseRows::default();
@@ -275,16 +279,16 @@ impl Log {
         kept.build()
     }
 
-    /// Returns a copy with the cases that `case` accepts, and those of their events whose position `event`
-    /// accepts. Cases without events and names without events are dropped.
+    /// Returns a copy with the cases that `case` accepts, and those of their events whose position
+    /// `event` accepts. Cases without events and names without events are dropped.
     pub(crate) fn select(
         &self,
         mut case: impl FnMut(&Case<'_>) -> bool,
         event: impl Fn(&Case<'_>, usize) -> bool,
     ) -> Log {
         let mut cases = Cases::like(&self.cases);
-        // Reserve room for every case. Untouched memory pages cost nothing, whereas growing would copy the columns
-        // repeatedly.
+        // Reserve room for every case. Untouched memory pages cost nothing, whereas growing would
+        // copy the columns repeatedly.
         cases.reserve(&[&self.cases]);
         let mut rows = CaseRows::default();
         self.each_row(|one, row| {
@@ -312,7 +316,8 @@ impl Log {
 mod tests {
     use super::*;
 
-    /// Adds a customer with one order, whose coupon belongs to the event and whose country belongs to the customer.
+    /// Adds a customer with one order, whose coupon belongs to the event and whose country belongs
+    /// to the customer.
     fn add(log: &mut LogBuilder, key: u64, [name, coupon, country]: [&str; 3]) {
         let mut rows = CaseRows::default();
         rows.start(1);

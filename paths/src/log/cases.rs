@@ -1,4 +1,5 @@
-//! Stores cases in columns, so that reading or copying a million of them allocates nothing per case.
+//! Stores cases in columns, so that reading or copying a million of them allocates nothing per
+//! case.
 
 use super::{Activity, CaseId, Ending, EventValue};
 use crate::trace::Step;

@@ -5,7 +5,8 @@ use crate::trace::Step;
 const OWN: u32 = 1 << 31;
 const NEW: u32 = 1 << 30;
 
-/// A property at one event: the number of its latest value, and where that came from. Number 0 means unknown.
+/// A property at one event: the number of its latest value, and where that came from. Number 0
+/// means unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EventValue(u32);
 
@@ -27,19 +28,21 @@ impl EventValue {
         }
     }
 
-    /// The value at the time of the event, which may come from an earlier signal, even one that the log omits.
+    /// The value at the time of the event, which may come from an earlier signal, even one that the
+    /// log omits.
     pub fn latest(self) -> u32 {
         self.0 & !(OWN | NEW)
     }
 
-    /// Whether a signal has set it since the previous event, even to the same value. If one signal causes several events,
-    /// only the first is new.
+    /// Whether a signal has set it since the previous event, even to the same value. If one signal
+    /// causes several events, only the first is new.
     pub fn is_new(self) -> bool {
         self.0 & NEW != 0
     }
 }
 
-/// Collects the events of one case in order, and carries values forward. Reuse it for the next case.
+/// Collects the events of one case in order, and carries values forward. Reuse it for the next
+/// case.
 #[derive(Default)]
 pub struct CaseRows {
     pub(super) steps: Vec<Step>,
@@ -47,7 +50,8 @@ pub struct CaseRows {
     pub(super) cells: Vec<EventValue>,
     /// The row that the next step gets.
     pub(super) now: Vec<EventValue>,
-    /// Newer values that a late signal has temporarily overridden, by column. [`Self::end_signal`] restores them.
+    /// Newer values that a late signal has temporarily overridden, by column. [`Self::end_signal`]
+    /// restores them.
     hidden: Vec<(usize, EventValue)>,
 }
 
@@ -75,14 +79,16 @@ impl CaseRows {
         self.now.iter_mut().for_each(|cell| cell.0 &= !OWN);
     }
 
-    /// Records a value of the current signal, as numbered by [`super::LogBuilder::value`]. Unknown values change nothing.
+    /// Records a value of the current signal, as numbered by [`super::LogBuilder::value`]. Unknown
+    /// values change nothing.
     pub fn set(&mut self, column: usize, value: u32) {
         if value != 0 {
             self.now[column].0 = value | OWN | NEW;
         }
     }
 
-    /// Like [`Self::set`], for a signal that is older than the latest value. That value returns when the signal ends.
+    /// Like [`Self::set`], for a signal that is older than the latest value. That value returns
+    /// when the signal ends.
     pub fn set_late(&mut self, column: usize, value: u32) {
         self.hidden.push((column, self.now[column]));
         self.set(column, value);
@@ -98,8 +104,8 @@ impl CaseRows {
         self.now[column] = EventValue::default();
     }
 
-    /// Takes the current values from an event in another log. Call it for skipped events too, so that a value that they set
-    /// still counts as new at the next event added.
+    /// Takes the current values from an event in another log. Call it for skipped events too, so
+    /// that a value that they set still counts as new at the next event added.
     pub(crate) fn follow(&mut self, cells: &[EventValue]) {
         for (now, cell) in self.now.iter_mut().zip(cells) {
             now.0 = cell.0 | now.0 & NEW;

@@ -74,7 +74,8 @@ format!("where: {name}: expected a value, a list of values, or `min` and `max`, 
     }
 }
 
-/// Reads one `where`, or a list of alternatives. Empty ones, which would match everything, are skipped.
+/// Reads one `where`, or a list of alternatives. Empty ones, which would match everything, are
+/// skipped.
 pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Where>, D::Error> {
     let all = match Value::deserialize(from)? {
         Value::Array(all) => all,
@@ -86,8 +87,8 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
         .collect()
 }
 
-/// A number as its nearest `f64` and, for an integer, the rounding error. The error distinguishes long IDs that round to the
-/// same float.
+/// A number as its nearest `f64` and, for an integer, the rounding error. The error distinguishes
+/// long IDs that round to the same float.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 struct Number(f64, i128);
 
@@ -107,7 +108,8 @@ pub(crate) struct Wanted {
     flags: Vec<bool>,
     /// In ascending order.
     numbers: Vec<Number>,
-    /// Alternative groups of operators. A value is accepted if it passes every operator in any one group.
+    /// Alternative groups of operators. A value is accepted if it passes every operator in any one
+    /// group.
     operators: Vec<Vec<Operator>>,
 }
 
@@ -210,7 +212,8 @@ impl Wanted {
     }
 }
 
-/// Describes events, such as a step of a funnel. It is written as an activity, a list of them, or `{ is, where }`.
+/// Describes events, such as a step of a funnel. It is written as an activity, a list of them, or
+/// `{ is, where }`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EventFilter {
     /// The activities that match, or `None` for all of them.

@@ -1,4 +1,5 @@
-//! Works out what a query needs from its data source: which properties, and which view of a path definition.
+//! Works out what a query needs from its data source: which properties, and which view of a path
+//! definition.
 
 use super::{After, By, CohortsOf, Counts, EventFilter, Query, Where, is_of_event};
 use crate::filter::{Cell, Filter};
@@ -75,7 +76,8 @@ impl Query {
             .unwrap_or_else(|| Property::Variable(name.to_owned()))
     }
 
-    /// The steps of the funnel, the start and return events of the cohorts, and the event in the pivot table's `after`.
+    /// The steps of the funnel, the start and return events of the cohorts, and the event in the
+    /// pivot table's `after`.
     pub(crate) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|funnel| &funnel.steps);
         let cohorts = self.cohorts.iter();
@@ -95,7 +97,8 @@ impl Query {
         self.filter.iter().chain(groups).flat_map(Filter::parts)
     }
 
-    /// Whether the pivot table groups and filters each event by the values that variables had at that moment.
+    /// Whether the pivot table groups and filters each event by the values that variables had at
+    /// that moment.
     pub fn counts_events(&self) -> bool {
         self.pivot_counting().counts == Counts::Events
     }
@@ -112,8 +115,8 @@ impl Query {
         self.counting(&pivot.activities, pivot.after.as_ref(), &axes)
     }
 
-    /// How a `cell` filter counts. A filter on a total omits one or both axes, so the axes of the query's `pivot` are added
-    /// to make it count the same way as the table.
+    /// How a `cell` filter counts. A filter on a total omits one or both axes, so the axes of the
+    /// query's `pivot` are added to make it count the same way as the table.
     pub(crate) fn cell_counting<'a>(&'a self, cell: &'a Cell) -> Counting<'a> {
         let axes: Vec<&By> = cell.at.iter().map(|(by, _)| by).chain(self.pivot_axes()).collect();
         self.counting(&cell.activities, cell.after.as_ref(), &axes)
@@ -179,8 +182,8 @@ impl Query {
         self.merges_repeats && self.needs_each_event(counting)
     }
 
-    /// Whether a report counts the consecutive repeats that a definition would merge. A filter that drills down into another
-    /// report's number follows that report's rule.
+    /// Whether a report counts the consecutive repeats that a definition would merge. A filter that
+    /// drills down into another report's number follows that report's rule.
     pub(crate) fn counts_repeats(&self, report: &str) -> bool {
         // Only waits, durations and next activities depend on the shape of a path.
         let is_shapeless = self.pivot.iter().any(|pivot| pivot.timings == Some(false))

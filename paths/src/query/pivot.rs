@@ -18,7 +18,8 @@ pub struct Pivot {
     /// Overrides the query's time zone.
     #[serde(default, deserialize_with = "time_zone")]
     pub time_zone: Option<TimeZone>,
-    /// Only events of these activities are counted, though goals and waits still come from whole paths.
+    /// Only events of these activities are counted, though goals and waits still come from whole
+    /// paths.
     #[serde(default, deserialize_with = "one_or_many")]
     pub activities: Vec<String>,
     /// `false` omits waits and durations, which take most of the time to compute.

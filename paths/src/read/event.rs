@@ -36,7 +36,8 @@ pub struct Value {
 }
 
 impl Value {
-    /// The value as JSON, or `None` for empty text and NaN. Times and whole numbers larger than 64 bits become strings.
+    /// The value as JSON, or `None` for empty text and NaN. Times and whole numbers larger than 64
+    /// bits become strings.
     ///
     /// # Errors
     /// The text is not valid for its [`Kind`].

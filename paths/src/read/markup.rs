@@ -1,4 +1,5 @@
-//! A streaming XML reader that tracks line numbers, strips namespace prefixes and limits the size of each item.
+//! A streaming XML reader that tracks line numbers, strips namespace prefixes and limits the size
+//! of each item.
 
 use super::tag::{Simple, Tag};
 use super::{Error, LONGEST};
@@ -73,8 +74,8 @@ impl<R: BufRead> Markup<R> {
         }
         let line = lines.line;
         self.buffer.clear();
-        // The fast path bypasses the parser, so it is safe only inside the root element, and not while the parser is reading
-        // text.
+        // The fast path bypasses the parser, so it is safe only inside the root element, and not
+        // while the parser is reading text.
         if self.last != Last::Text
             && self.depth > 0
             && let Some(simple) = self.simple()
@@ -177,8 +178,8 @@ struct Lines<R> {
 }
 
 impl<R: BufRead> Lines<R> {
-    /// Skips whitespace that is directly followed by a tag. If `open` says that a start tag came last, whitespace before an
-    /// end tag is kept, because it is the element's text.
+    /// Skips whitespace that is directly followed by a tag. If `open` says that a start tag came
+    /// last, whitespace before an end tag is kept, because it is the element's text.
     fn pass_blanks(&mut self, open: bool) {
         // Leave I/O errors for the parser's next read to report.
         let Ok(bytes) = self.reader.fill_buf() else {

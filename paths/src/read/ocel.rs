@@ -1,7 +1,8 @@
-//! Reads OCEL 2.0, in which events refer to objects. The objects of one type are the cases, and an event counts once
-//! for each such object that it refers to.
+//! Reads OCEL 2.0, in which events refer to objects. The objects of one type are the cases, and an
+//! event counts once for each such object that it refers to.
 //!
-//! Objects can come after events, so the file is read twice: first for the objects' names, and then for the events.
+//! Objects can come after events, so the file is read twice: first for the objects' names, and then
+//! for the events.
 
 mod index;
 mod json;
@@ -18,7 +19,8 @@ use std::io::BufRead;
 use std::sync::Arc;
 use xml::XmlParts;
 
-/// Reads a log's events in order, once for each case that they belong to. Events without a case are skipped.
+/// Reads a log's events in order, once for each case that they belong to. Events without a case are
+/// skipped.
 pub struct Ocel<R> {
     parts: Parts<R>,
     objects: Objects,
@@ -29,7 +31,8 @@ pub struct Ocel<R> {
 }
 
 impl<R: BufRead> Ocel<R> {
-    /// `reader` supplies uncompressed JSON or XML in UTF-8. `objects` is the result of [`Objects::read`] on the same log.
+    /// `reader` supplies uncompressed JSON or XML in UTF-8. `objects` is the result of
+    /// [`Objects::read`] on the same log.
     pub fn new(reader: R, objects: Objects) -> Ocel<R> {
         Ocel {
             parts: Parts::new(reader, Wanted::Events),
@@ -40,7 +43,8 @@ impl<R: BufRead> Ocel<R> {
         }
     }
 
-    /// Returns the next event, or `None` at the end. Its type, time and ID become attributes with the XES names in [`key`].
+    /// Returns the next event, or `None` at the end. Its type, time and ID become attributes with
+    /// the XES names in [`key`].
     ///
     /// # Errors
     /// The file is truncated or is not valid OCEL 2.0. Reading cannot continue afterwards.

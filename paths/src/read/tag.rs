@@ -14,8 +14,9 @@ enum Form<'a> {
     Simple(&'a str, Simple),
 }
 
-/// The end offsets of the parts of `<NAME key="KEY" value="VALUE"/>`, when nothing in it needs unescaping. Nearly all XES
-/// elements have this form, and the general parser takes several times as long to read them.
+/// The end offsets of the parts of `<NAME key="KEY" value="VALUE"/>`, when nothing in it needs
+/// unescaping. Nearly all XES elements have this form, and the general parser takes several times
+/// as long to read them.
 #[derive(Clone, Copy)]
 pub(super) struct Simple {
     name: usize,

@@ -4,8 +4,8 @@ use super::event::{Attribute, Value};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 
-/// Names a case by hashing its attributes and first event, so that it gets the same name in every export. Further cases with
-/// the same hash get a numeric suffix.
+/// Names a case by hashing its attributes and first event, so that it gets the same name in every
+/// export. Further cases with the same hash get a numeric suffix.
 #[derive(Default)]
 pub(super) struct Unnamed {
     /// How often each hash has occurred, by its first eight bytes.

@@ -39,7 +39,8 @@ impl<R: BufRead> Values<R> {
         }
     }
 
-    /// Consumes the next non-whitespace byte, which must be `sign`. `what` describes it in the error.
+    /// Consumes the next non-whitespace byte, which must be `sign`. `what` describes it in the
+    /// error.
     fn expect(&mut self, sign: u8, what: &str) -> Result<(), Error> {
         match self.peek()? {
             Some(next) if next == sign => {
@@ -172,8 +173,8 @@ impl Scan {
         match byte {
             b'"' => self.quoted = true,
             b'{' | b'[' => self.depth += 1,
-            // A delimiter ends a number or literal. If no value has started, it is consumed so that the reader still
-            // advances.
+            // A delimiter ends a number or literal. If no value has started, it is consumed so that
+            // the reader still advances.
             b'}' | b']' | b',' | b':' if self.depth == 0 => {
                 self.ended = true;
                 return self.begun;

@@ -1,5 +1,5 @@
-//! Reads XES (IEEE 1849), in which a log contains traces and a trace contains events. A trace's attributes precede its
-//! events, so traces do not need to be buffered.
+//! Reads XES (IEEE 1849), in which a log contains traces and a trace contains events. A trace's
+//! attributes precede its events, so traces do not need to be buffered.
 
 use super::Error;
 use super::event::{Attribute, Case, Event, Kind, Value, key};
@@ -12,8 +12,9 @@ use std::sync::Arc;
 
 /// Reads a log's events in file order.
 ///
-/// Only the direct attributes of events and traces are read. Nested attributes and lists are skipped, and the log's global
-/// attributes supply no defaults. An event outside a trace has no case.
+/// Only the direct attributes of events and traces are read. Nested attributes and lists are
+/// skipped, and the log's global attributes supply no defaults. An event outside a trace has no
+/// case.
 pub struct Xes<R> {
     markup: Markup<R>,
     trace: Trace,

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 /// The cost of an unreachable state. It leaves headroom, so that adding to it cannot overflow.
 const NEVER: u64 = u64::MAX / 4;
 
-/// A model as a graph of states, called places. Place 0 is the start, and each activity has its own place.
+/// A model as a graph of states, called places. Place 0 is the start, and each activity has its own
+/// place.
 pub(super) struct Aligner {
     places: BTreeMap<Activity, usize>,
     /// The direct predecessors of each place.
@@ -49,8 +50,8 @@ impl Aligner {
         }
     }
 
-    /// The cost of the optimal alignment. An event that matches a step of the model is free. Skipping an event or inserting
-    /// a missing step costs 1.
+    /// The cost of the optimal alignment. An event that matches a step of the model is free.
+    /// Skipping an event or inserting a missing step costs 1.
     pub fn cost(&mut self, path: &[Activity]) -> u64 {
         // Before the first event, a place can be reached only by inserting every step up to it.
         self.costs.copy_from_slice(&self.distances[0]);
@@ -65,7 +66,8 @@ impl Aligner {
             if let Some(place) = place
                 && together < self.costs[place]
             {
-                // Propagate the lower cost to the places that can be reached from here by inserting steps.
+                // Propagate the lower cost to the places that can be reached from here by inserting
+                // steps.
                 for (cost, steps) in self.costs.iter_mut().zip(&self.distances[place]) {
                     *cost = (*cost).min(together + steps);
                 }

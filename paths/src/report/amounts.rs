@@ -1,4 +1,5 @@
-//! Reads the amounts that sums add up. They are whole millionths, so a sum does not depend on the order of the cases.
+//! Reads the amounts that sums add up. They are whole millionths, so a sum does not depend on the
+//! order of the cases.
 
 use super::counter::Counter;
 use super::parts::with_summed;
@@ -49,14 +50,18 @@ pub(crate) struct Measure {
     /// Indexed by the number of a value, with NaN for text.
     millionths: Vec<f64>,
     is_variable: bool,
-    /// The column of [`SHARED_SIGNAL`], and for each such signal, the execution that adds its amount.
+    /// The column of [`SHARED_SIGNAL`], and for each such signal, the execution that adds its
+    /// amount.
     shared: Option<(usize, HashMap<u32, u64>)>,
-    /// For each activity, whether its events add only a value that they carry themselves, rather than an inherited one. When
-    /// a variable is summed over executions, [`Measure::of_events`] decides this per execution instead.
+    /// For each activity, whether its events add only a value that they carry themselves, rather
+    /// than an inherited one. When a variable is summed over executions, [`Measure::of_events`]
+    /// decides this per execution instead.
     adds_own: Vec<bool>,
-    /// Like `adds_own`, but indexed by the activities of the unfiltered log. Empty unless a variable is summed per event.
+    /// Like `adds_own`, but indexed by the activities of the unfiltered log. Empty unless a
+    /// variable is summed per event.
     carriers: Vec<bool>,
-    /// The paths that enter the query's `during` with a value that was counted before it, and the start of that range.
+    /// The paths that enter the query's `during` with a value that was counted before it, and the
+    /// start of that range.
     spent: HashSet<u64>,
     since: i64,
 }
@@ -71,7 +76,8 @@ enum Latest {
 }
 
 impl Measure {
-    /// Returns `None` if the query has no measure. Without `counting`, it values the conversions in an attribution.
+    /// Returns `None` if the query has no measure. Without `counting`, it values the conversions in
+    /// an attribution.
     pub fn new(
         scope: Scope<'_>,
         counting: Option<Counting<'_>>,
@@ -89,8 +95,9 @@ impl Measure {
                     "measure: there is no variable called {name:?}; define it in `variables`"
                 )));
             }
-            // Use the unfiltered log to find which activities carry amounts. Otherwise, in a period in which no order has an
-            // amount, orders would inherit earlier amounts and count them again.
+            // Use the unfiltered log to find which activities carry amounts. Otherwise, in a period
+            // in which no order has an amount, orders would inherit earlier amounts and count them
+            // again.
             (Property::Variable(_), Some(column)) if per_event => {
                 carries = carriers(scope.whole, &[Reader::Own(column)]).remove(0);
                 for (own, name) in adds_own.iter_mut().zip(scope.log.names()) {
@@ -119,8 +126,8 @@ impl Measure {
         }))
     }
 
-    /// Finds the paths whose current value was already counted by one of these activities before the query's `during`, so
-    /// that the same amount does not count in two periods.
+    /// Finds the paths whose current value was already counted by one of these activities before
+    /// the query's `during`, so that the same amount does not count in two periods.
     pub fn skip_spent(&mut self, scope: Scope<'_>, activities: &[String]) {
         let visible = filter::visible(scope.whole, scope.query);
         let counted: Vec<bool> = matching_or_all(scope.whole, activities)
@@ -168,8 +175,9 @@ impl Measure {
         self.amount(value.copied().unwrap_or_default())
     }
 
-    /// The amount of each event of the `counted` activities, with its position. No amount is given twice, and other
-    /// conditions on events have no influence, so the parts of a sum add up to the whole.
+    /// The amount of each event of the `counted` activities, with its position. No amount is given
+    /// twice, and other conditions on events have no influence, so the parts of a sum add up to the
+    /// whole.
     pub fn of_events(
         &self,
         case: &Case<'_>,
@@ -223,8 +231,8 @@ impl Measure {
     }
 }
 
-/// Chooses the execution that adds the amount of each signal that moved several: the first in which a counted event has that
-/// amount.
+/// Chooses the execution that adds the amount of each signal that moved several: the first in which
+/// a counted event has that amount.
 fn owners(
     scope: Scope<'_>,
     (signals, amounts): (usize, usize),
@@ -257,7 +265,8 @@ pub(super) struct Audit {
     /// The events of activities that carry the value, and those among them that lack it.
     pub own: u64,
     pub missing: u64,
-    /// The events of other activities that took their path's value, and those that had none to take.
+    /// The events of other activities that took their path's value, and those that had none to
+    /// take.
     pub carried: u64,
     pub empty: u64,
     pub texts: u64,
@@ -316,7 +325,8 @@ pub(super) struct Sum {
 }
 
 impl Sum {
-    /// Adds an amount. Cases must be numbered from 1, and each case's amounts must be added consecutively.
+    /// Adds an amount. Cases must be numbered from 1, and each case's amounts must be added
+    /// consecutively.
     pub fn add(&mut self, amount: i128, case: u32) {
         self.cases += u32::from(std::mem::replace(&mut self.last_case, case) != case);
         self.amounts += 1;

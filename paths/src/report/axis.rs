@@ -1,5 +1,5 @@
-//! Groups events or cases by activity, property, version or period. Reports and the filters that select their cells use
-//! the same code, so they cannot disagree.
+//! Groups events or cases by activity, property, version or period. Reports and the filters that
+//! select their cells use the same code, so they cannot disagree.
 
 use super::statistics::instant;
 use super::types::AxisEntry;
@@ -19,7 +19,8 @@ pub(super) const MAX_PERIODS: usize = 400;
 /// Gives each event a *code*: the number of its activity, value, version or period.
 pub(crate) enum Axis {
     Activity,
-    /// Groups by the next activity. Holds the activity number of `__END__`, and whether to skip consecutive repeats.
+    /// Groups by the next activity. Holds the activity number of `__END__`, and whether to skip
+    /// consecutive repeats.
     Next(Activity, bool),
     First,
     Last,
@@ -77,7 +78,8 @@ impl Axis {
         })
     }
 
-    /// The group of an attempt at a funnel. `steps` has the positions of its events, and must not be empty.
+    /// The group of an attempt at a funnel. `steps` has the positions of its events, and must not
+    /// be empty.
     pub fn code_of_steps(&self, case: &Case<'_>, steps: &[usize], split_at: SplitAt) -> i64 {
         let Axis::Property(reader) = self else {
             return self.code(case, steps[0]);
@@ -154,9 +156,11 @@ pub(super) struct Tally<'a> {
     axis: &'a Axis,
     /// On a time axis, the first and last period.
     range: Option<(i64, i64)>,
-    /// Otherwise, each code's number of cases, the last case that had it, and how often it was added.
+    /// Otherwise, each code's number of cases, the last case that had it, and how often it was
+    /// added.
     cases: Vec<(u32, u32, u64)>,
-    /// Scores by code, if the axis is ranked by a metric. The number of cases then only breaks ties.
+    /// Scores by code, if the axis is ranked by a metric. The number of cases then only breaks
+    /// ties.
     pub scores: HashMap<usize, i128>,
 }
 
@@ -181,7 +185,8 @@ impl<'a> Tally<'a> {
         *cases += u32::from(std::mem::replace(last, case) != case);
     }
 
-    /// Ranks the codes by their number of events. Valid only for a per-event axis, since others tally one event per case.
+    /// Ranks the codes by their number of events. Valid only for a per-event axis, since others
+    /// tally one event per case.
     pub fn rank_by_events(&mut self) {
         let times = self.cases.iter().map(|(.., times)| i128::from(*times));
         self.scores = times.enumerate().filter(|(_, times)| *times > 0).collect();
@@ -213,7 +218,8 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Shows the newest periods, or else the `most` newest versions or highest-ranked keys. One more entry holds the rest.
+    /// Shows the newest periods, or else the `most` newest versions or highest-ranked keys. One
+    /// more entry holds the rest.
     pub fn layout(self, scope: Scope<'_>, most: usize) -> Layout {
         match self.axis.calendar() {
             Some(calendar) => Layout::of_periods(calendar, self.range, scope),

@@ -48,8 +48,9 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     })
 }
 
-/// The pivot cell or attribution credit that the query drills down into. Each listed case shows only the events that were
-/// counted there, so that the listed amounts add up to the reported number.
+/// The pivot cell or attribution credit that the query drills down into. Each listed case shows
+/// only the events that were counted there, so that the listed amounts add up to the reported
+/// number.
 struct Figure<'a> {
     shares: Shares,
     measure: Option<String>,

@@ -2,8 +2,8 @@
 
 use std::f64::consts::SQRT_2;
 
-/// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of outcomes. Each row has one
-/// outcome's count in both groups.
+/// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of
+/// outcomes. Each row has one outcome's count in both groups.
 pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
     let totals = rows
         .iter()
@@ -27,7 +27,8 @@ pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
     }
 }
 
-/// The p-value of a two-sample Kolmogorov-Smirnov test, using Stephens' approximation. Both samples must be sorted.
+/// The p-value of a two-sample Kolmogorov-Smirnov test, using Stephens' approximation. Both samples
+/// must be sorted.
 pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     if a.is_empty() || b.is_empty() {
         return 1.0;
@@ -56,7 +57,8 @@ pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     terms.sum::<f64>().clamp(0.0, 1.0)
 }
 
-/// Which of these p-values are significant at `level`, after Holm's correction for multiple comparisons.
+/// Which of these p-values are significant at `level`, after Holm's correction for multiple
+/// comparisons.
 pub(super) fn holm(tests: &[f64], level: f64) -> Vec<bool> {
     let mut order: Vec<usize> = (0..tests.len()).collect();
     order.sort_by(|a, b| tests[*a].total_cmp(&tests[*b]));
@@ -137,7 +139,8 @@ mod tests {
     fn times_differ_or_may_be_chance() {
         let a: Vec<i64> = (0..100).collect();
         let b: Vec<i64> = (20..120).collect();
-        // The distributions differ by D = 0.2, which scales to (7.0711 + 0.12 + 0.0156) * 0.2 = 1.4413.
+        // The distributions differ by D = 0.2, which scales to (7.0711 + 0.12 + 0.0156) * 0.2 =
+        // 1.4413.
         near(of_times(&a, &b), 0.03136);
         near(of_times(&a, &a), 1.0);
         near(of_times(&a, &[]), 1.0);

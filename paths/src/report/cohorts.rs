@@ -98,7 +98,8 @@ pub(super) struct Table<'a> {
     cohorts: BTreeMap<i64, Cohort>,
 }
 
-/// Whether rows say which periods are complete. Queries without these options omit those fields, for backward compatibility.
+/// Whether rows say which periods are complete. Queries without these options omit those fields,
+/// for backward compatibility.
 pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
     scope.query.cohorts.is_some() || scope.query.as_of.is_some()
 }
@@ -171,8 +172,8 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// Pools the cohorts for which a period is over, because the others would pull the average down. If there are none, it
-    /// uses the one for which the period is in progress.
+    /// Pools the cohorts for which a period is over, because the others would pull the average
+    /// down. If there are none, it uses the one for which the period is in progress.
     fn average(&self, age: usize) -> Option<RetentionPeriod> {
         let mut periods = self.cohorts.keys().copied();
         let over = periods.clone().rfind(|first| self.complete(*first) > age);

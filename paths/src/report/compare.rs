@@ -1,4 +1,5 @@
-//! Compares the frequencies and durations of two groups of cases, and tests the differences for significance.
+//! Compares the frequencies and durations of two groups of cases, and tests the differences for
+//! significance.
 
 use super::counts::Distinct;
 use super::edges::Places;
@@ -11,7 +12,8 @@ use crate::filter;
 use crate::log::Activity;
 use crate::query::Compare;
 
-/// A directly-follows pair, with its counts in both groups. `to` is `__END__` after a case's last event.
+/// A directly-follows pair, with its counts in both groups. `to` is `__END__` after a case's last
+/// event.
 struct Pair {
     from: Activity,
     to: Activity,
@@ -27,7 +29,8 @@ struct Groups {
     cases: Two,
     events: Two,
     converted: Two,
-    /// The denominator of the conversion rate, which excludes executions that a customer merge ended.
+    /// The denominator of the conversion rate, which excludes executions that a customer merge
+    /// ended.
     rated: Two,
     durations: [Vec<i64>; 2],
     /// The cases that have each activity.

@@ -1,5 +1,5 @@
-//! Decides which events a pivot table or the totals count, and which amounts they add. The `cell` condition uses the same
-//! code, so it selects exactly the cases that were counted.
+//! Decides which events a pivot table or the totals count, and which amounts they add. The `cell`
+//! condition uses the same code, so it selects exactly the cases that were counted.
 
 use super::amounts::{Amount, Measure};
 use super::statistics::micros;
@@ -16,7 +16,8 @@ pub(crate) struct Counter {
     after: Option<Earlier>,
     pub measure: Option<Measure>,
     pub sums_events: bool,
-    /// Whether the log has repeats that its definition merges. They count as events, but do not end a wait.
+    /// Whether the log has repeats that its definition merges. They count as events, but do not end
+    /// a wait.
     has_repeats: bool,
 }
 
@@ -32,7 +33,8 @@ struct Earlier {
 #[derive(Clone, Copy)]
 pub(crate) struct Counted {
     pub event: usize,
-    /// The position of the event that decides its row and column. Without `after`, it is the event itself.
+    /// The position of the event that decides its row and column. Without `after`, it is the event
+    /// itself.
     pub located_by: usize,
 }
 
@@ -92,8 +94,9 @@ impl Counter {
         (0..event).rfind(differs).map_or(0, |before| before + 1)..end
     }
 
-    /// The time until the next activity. Of several repeats that are merged, only the first that counts has one, so pass all
-    /// of a case's counted events in order. `waited` starts at 0 and tracks the position at which the last wait ended.
+    /// The time until the next activity. Of several repeats that are merged, only the first that
+    /// counts has one, so pass all of a case's counted events in order. `waited` starts at 0 and
+    /// tracks the position at which the last wait ended.
     pub fn wait(&self, case: &Case<'_>, event: usize, waited: &mut usize) -> Option<i64> {
         if event < *waited {
             return None;
@@ -108,7 +111,8 @@ impl Counter {
         case.times[self.stay(case, case.times.len() - 1).start] - case.times[0]
     }
 
-    /// Applies the conditions to an event of a counted activity. A case's events must be passed in order.
+    /// Applies the conditions to an event of a counted activity. A case's events must be passed in
+    /// order.
     #[inline]
     fn count(&self, case: &Case<'_>, event: usize, search: &mut Search) -> Option<Counted> {
         let located_by = match &self.after {

@@ -7,7 +7,8 @@ use super::variants::Variants;
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
 
-/// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the sets must fit in a `u64`.
+/// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the
+/// sets must fit in a `u64`.
 const MOST_ACTIVITIES: usize = 60;
 
 pub(super) fn summary(log: &Log) -> Summary {

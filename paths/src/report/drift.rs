@@ -1,7 +1,8 @@
-//! Detects recent changes by comparing the steps of the last few days with those of the preceding period.
+//! Detects recent changes by comparing the steps of the last few days with those of the preceding
+//! period.
 //!
-//! A step counts at the time it was completed. A stall counts at the time it became overdue, so customers who are still
-//! within the usual time do not appear to have stopped.
+//! A step counts at the time it was completed. A stall counts at the time it became overdue, so
+//! customers who are still within the usual time do not appear to have stopped.
 
 use super::edges::Places;
 use super::judged::{LEAST, Tests, Two, medians, shares};
@@ -119,8 +120,9 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     }
 }
 
-/// The time of the last event, and the number of stray events after it. A few events that follow a gap longer than `gap`
-/// are strays: they are too few to judge, and would move the recent period away from all other events.
+/// The time of the last event, and the number of stray events after it. A few events that follow a
+/// gap longer than `gap` are strays: they are too few to judge, and would move the recent period
+/// away from all other events.
 fn end(log: &Log, gap: i64) -> (i64, usize) {
     let most = (log.events() / 20).min(LEAST - 1) as usize;
     let mut newest = BinaryHeap::new();
@@ -140,7 +142,8 @@ fn end(log: &Log, gap: i64) -> (i64, usize) {
     (newest.get(strays).copied().unwrap_or(i64::MIN), strays)
 }
 
-/// Counts the stalls after each activity that has enough waits in the earlier period to establish a usual time.
+/// Counts the stalls after each activity that has enough waits in the earlier period to establish a
+/// usual time.
 fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
     let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
     for of_one in steps.chunk_by(|a, b| a.from == b.from) {

@@ -57,8 +57,8 @@ impl Edges {
         self.pairs.len()
     }
 
-    /// The duration of every transition, grouped in the order of `pairs`. Each edge's durations are contiguous, as are those
-    /// of all edges from one activity.
+    /// The duration of every transition, grouped in the order of `pairs`. Each edge's durations are
+    /// contiguous, as are those of all edges from one activity.
     fn durations(&mut self, log: &Log) -> Vec<i64> {
         let mut next = Vec::with_capacity(self.pairs.len());
         let mut all = 0;
@@ -79,7 +79,8 @@ impl Edges {
     }
 }
 
-/// A square matrix that maps a pair of activities to an index, or to [`Places::NONE`]. Rows are allocated on first use.
+/// A square matrix that maps a pair of activities to an index, or to [`Places::NONE`]. Rows are
+/// allocated on first use.
 pub(super) struct Places {
     size: usize,
     rows: Vec<Vec<u32>>,

@@ -65,7 +65,8 @@ pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funn
     modes.into_iter().map(|mode| in_mode(scope, asked, mode)).collect()
 }
 
-/// Whether the report includes `in_progress`. Queries without these options omit it, for backward compatibility.
+/// Whether the report includes `in_progress`. Queries without these options omit it, for backward
+/// compatibility.
 pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
     let is_split = asked.by.is_some() || asked.over.is_some();
     scope.query.as_of.is_some()
@@ -88,8 +89,8 @@ pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, 
     Ok(counts)
 }
 
-/// Counts the cases whose `by` property was set only after the first step. They inflate their group's conversion rate,
-/// because cases that dropped off earlier never joined the group.
+/// Counts the cases whose `by` property was set only after the first step. They inflate their
+/// group's conversion rate, because cases that dropped off earlier never joined the group.
 pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
     let axis = asked.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
@@ -212,14 +213,15 @@ fn position(sides: &[&Side], code: impl Fn(&Axis) -> i64) -> usize {
         .fold(0, |row, (axis, layout)| row * layout.entries.len() + layout.place(code(axis)))
 }
 
-/// Counts a case once in each period in which it entered, so that later attempts never change an earlier period.
+/// Counts a case once in each period in which it entered, so that later attempts never change an
+/// earlier period.
 struct Splitter<'a> {
     scope: Scope<'a>,
     walker: Walker,
     split_at: query::SplitAt,
     empty: Counts,
-    /// Each case's best attempt overall: its group's code, its last step and whether it is in progress. Empty unless the
-    /// funnel is split by something other than event time.
+    /// Each case's best attempt overall: its group's code, its last step and whether it is in
+    /// progress. Empty unless the funnel is split by something other than event time.
     overall: Vec<(i64, usize, bool)>,
 }
 

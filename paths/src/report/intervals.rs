@@ -14,7 +14,8 @@ pub(super) fn report(log: &Log) -> Intervals {
     log.each(|case| {
         order.clear();
         order.extend(0..case.activities.len());
-        // The sort is stable, so events with equal start times stay ordered by completion, and then by arrival.
+        // The sort is stable, so events with equal start times stay ordered by completion, and then
+        // by arrival.
         order.sort_by_key(|at| case.starts[*at]);
         for at in &order {
             service[case.activities[*at] as usize].push(case.times[*at] - case.starts[*at]);

@@ -1,13 +1,16 @@
-//! Decides whether the difference between two groups is both significant and large enough to report.
+//! Decides whether the difference between two groups is both significant and large enough to
+//! report.
 
 use super::chance;
 use super::statistics::{share, statistics};
 
-/// The family-wise significance level: the accepted probability of any false positive among a report's tests.
+/// The family-wise significance level: the accepted probability of any false positive among a
+/// report's tests.
 const LEVEL: f64 = 0.01;
 /// The minimum sample size that each group needs for a test.
 pub(super) const LEAST: u64 = 30;
-/// The minimum absolute difference between two shares that is reported, however significant a smaller one is.
+/// The minimum absolute difference between two shares that is reported, however significant a
+/// smaller one is.
 const POINTS: f64 = 0.05;
 /// The minimum ratio between two durations that counts as a difference.
 const LONGER: f64 = 1.2;
@@ -15,7 +18,8 @@ const LONGER: f64 = 1.2;
 /// A count for each of the two groups.
 pub(super) type Two = [u64; 2];
 
-/// The p-values of a report's tests. Adding a test returns its index, for looking up the result in [`Judged`].
+/// The p-values of a report's tests. Adding a test returns its index, for looking up the result in
+/// [`Judged`].
 #[derive(Default)]
 pub(super) struct Tests(Vec<f64>);
 
@@ -31,7 +35,8 @@ impl Tests {
         self.add(sizes, || chance::of_times(&times[0], &times[1]))
     }
 
-    /// Runs a test and returns its index, or returns `None` if either group is smaller than [`LEAST`].
+    /// Runs a test and returns its index, or returns `None` if either group is smaller than
+    /// [`LEAST`].
     pub fn add(&mut self, cases: Two, test: impl FnOnce() -> f64) -> Option<usize> {
         if cases.iter().any(|cases| *cases < LEAST) {
             return None;

@@ -1,4 +1,5 @@
-//! Ties each report's name to its type, both for the code that computes it and for the code that reads it.
+//! Ties each report's name to its type, both for the code that computes it and for the code that
+//! reads it.
 //!
 //! ```
 //! use sojourn_paths::{LogBuilder, Query, report};
@@ -41,7 +42,8 @@ impl<T> Key<T> {
 }
 
 impl<T: DeserializeOwned> Key<T> {
-    /// Reads the report from an object of several. Unknown keys are ignored, since a newer server may have added them.
+    /// Reads the report from an object of several. Unknown keys are ignored, since a newer server
+    /// may have added them.
     ///
     /// # Errors
     /// The report is missing or doesn't match its type.
@@ -52,7 +54,8 @@ impl<T: DeserializeOwned> Key<T> {
 }
 
 impl<T: Serialize> Key<T> {
-    /// Converts the report to its public form. A `Value` sorts its keys, so the order of a struct's fields doesn't matter.
+    /// Converts the report to its public form. A `Value` sorts its keys, so the order of a struct's
+    /// fields doesn't matter.
     pub(crate) fn to_json(&self, report: &T) -> Value {
         serde_json::to_value(report).expect("the maps in reports have string keys")
     }

@@ -1,5 +1,5 @@
-//! Narrows a log to the events and cases that a report covers. Reports that only count read the log in place, and the
-//! others share one copy.
+//! Narrows a log to the events and cases that a report covers. Reports that only count read the log
+//! in place, and the others share one copy.
 
 use super::scope::identity;
 use super::values::{Reader, Test};
@@ -11,7 +11,8 @@ use crate::query::{Counting, Counts, Query, Wanted, Where, is_of_event};
 use std::cell::OnceCell;
 use std::collections::HashSet;
 
-/// The reports that apply the query's `where` to events themselves. They read cases through [`Scope::each`].
+/// The reports that apply the query's `where` to events themselves. They read cases through
+/// [`Scope::each`].
 const COUNTING: [&str; 7] =
     ["totals", "pivot", "funnel", "cohorts", "retention", "incomplete", "attribution"];
 
@@ -32,15 +33,17 @@ struct Narrowing {
 enum Repeats {
     /// The log has the shape that the definition asks for.
     AsGiven,
-    /// The report counts repeats, but conditions on the shape of a path are evaluated with repeats merged.
+    /// The report counts repeats, but conditions on the shape of a path are evaluated with repeats
+    /// merged.
     Counted,
-    /// The report sees repeats merged, but conditions on single events are evaluated with repeats kept.
+    /// The report sees repeats merged, but conditions on single events are evaluated with repeats
+    /// kept.
     Tested,
 }
 
 impl Narrowing {
-    /// A filter that drills down into a report's number narrows the log as that report does, so that both see the same
-    /// cases.
+    /// A filter that drills down into a report's number narrows the log as that report does, so
+    /// that both see the same cases.
     fn new(query: &Query, report: &str) -> Narrowing {
         let own = match report {
             "pivot" => Some(query.pivot_counting()),
@@ -124,8 +127,8 @@ impl Part {
     }
 }
 
-/// Returns the log without its hidden events, or `None` if that changes nothing. `cuts` also removes the events outside the
-/// query's `during`, and `merges` consecutive repeats.
+/// Returns the log without its hidden events, or `None` if that changes nothing. `cuts` also
+/// removes the events outside the query's `during`, and `merges` consecutive repeats.
 fn shown(whole: Scope<'_>, cuts: bool, merges: bool) -> Option<Log> {
     let Scope { log, query, .. } = whole;
     if !cuts && !merges && query.hide.is_empty() && query.model.is_none() {
@@ -156,8 +159,8 @@ fn conditions(
     Ok(conditions)
 }
 
-/// Evaluates filters that need the opposite treatment of repeats from the report's: merged if the report keeps them, and
-/// kept if it merges them.
+/// Evaluates filters that need the opposite treatment of repeats from the report's: merged if the
+/// report keeps them, and kept if it merges them.
 fn in_other_view(
     whole: Scope<'_>,
     how: Narrowing,
@@ -213,8 +216,8 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Calls `read` with all cases that a sum covers, ignoring filters that drill down into one of its cells. `counting` is
-/// `None` for attribution.
+/// Calls `read` with all cases that a sum covers, ignoring filters that drill down into one of its
+/// cells. `counting` is `None` for attribution.
 pub(super) fn with_summed<T>(
     scope: Scope<'_>,
     counting: Option<Counting<'_>>,
@@ -247,15 +250,16 @@ pub fn narrowed(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
     })
 }
 
-/// Applies a query's `exclude`. Do this before applying a path definition, so that the events end no path.
+/// Applies a query's `exclude`. Do this before applying a path definition, so that the events end
+/// no path.
 pub fn excluding(log: &Log, exclude: &[Where]) -> Log {
     if exclude.is_empty() {
         return log.clone();
     }
     let test = |(property, wanted): &(Property, Wanted)| {
         let mut accepted = Vec::from_iter(log.values().map(|text| wanted.accepts(text)));
-        // A missing field matches only if the condition lists it. Otherwise, excluding payments whose `event.mode` is not
-        // `live` would also remove visits, which have no mode.
+        // A missing field matches only if the condition lists it. Otherwise, excluding payments
+        // whose `event.mode` is not `live` would also remove visits, which have no mode.
         accepted[0] &= !is_of_event(property) || wanted.lists_missing();
         Test::Value(Reader::new(log, property, Counts::Events), accepted)
     };

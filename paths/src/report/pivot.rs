@@ -95,7 +95,8 @@ impl Grid {
         row * (self.columns + 1) + column
     }
 
-    /// Updates a cell and the totals that cover it. In a table without columns, `column` is that of the totals.
+    /// Updates a cell and the totals that cover it. In a table without columns, `column` is that of
+    /// the totals.
     fn update(&mut self, (row, column): (usize, usize), mut update: impl FnMut(&mut Cell)) {
         let places = [
             self.index(row, column),
@@ -109,8 +110,8 @@ impl Grid {
         }
     }
 
-    /// Counts the cases into a grid of this size. `place` gives the row and column of an event, and `varies` says whether they
-    /// can differ within a case.
+    /// Counts the cases into a grid of this size. `place` gives the row and column of an event, and
+    /// `varies` says whether they can differ within a case.
     fn count(
         scope: Scope<'_>,
         counter: &Counter,

@@ -1,4 +1,5 @@
-//! What reports and filters both derive from a query: its cases, the goals, the present time and where paths end.
+//! What reports and filters both derive from a query: its cases, the goals, the present time and
+//! where paths end.
 
 use super::{chosen, matching};
 use crate::filter::{self, Condition};
@@ -76,8 +77,8 @@ impl<'a> Scope<'a> {
         })
     }
 
-    /// Tests whether a case has dropped off: it has ended without converting, and not through a merge. If nothing says when
-    /// paths end, each ends at its last event.
+    /// Tests whether a case has dropped off: it has ended without converting, and not through a
+    /// merge. If nothing says when paths end, each ends at its last event.
     pub fn drop_offs(self) -> Condition {
         let goals = self.goals();
         let exits = self.known_exits();
@@ -178,7 +179,8 @@ impl Exits {
         let end = match (self.of_journey, case.whose.ending) {
             (false, _) | (_, Ending::Unknown) => Some(last).filter(is_end),
             (true, Ending::InProgress) => return None,
-            // With the query's `details`, events such as `(action failed)` can follow the end stage.
+            // With the query's `details`, events such as `(action failed)` can follow the end
+            // stage.
             (true, _) => (0..=last).rfind(is_end),
         };
         if let Some(end) = end {

@@ -42,10 +42,12 @@ pub(super) fn statistics(durations: &mut [i64]) -> Timings {
     describe(durations)
 }
 
-/// Like [`statistics`], but in linear time: it selects only the ranks that it needs instead of sorting.
+/// Like [`statistics`], but in linear time: it selects only the ranks that it needs instead of
+/// sorting.
 pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
-        // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used for interpolation.
+        // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used
+        // for interpolation.
         let median = last / 2;
         let p95 = last * 95 / 100;
         let mut sorted = 0;
@@ -65,7 +67,8 @@ pub(super) fn spread(durations: &mut [i64]) -> Spread {
     Spread { median, mean, p95 }
 }
 
-/// A percentile of sorted durations, in seconds. It is interpolated at rank `(n - 1) * percent / 100`, counted from 0.
+/// A percentile of sorted durations, in seconds. It is interpolated at rank
+/// `(n - 1) * percent / 100`, counted from 0.
 pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
     let last = sorted.len().checked_sub(1)?;
     let rank = last * percent;

@@ -12,8 +12,8 @@ use crate::query::{Attribution, Counts, is_of_event};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
-/// Finds the conversions and the touches of a case. The log must not be cut to the query's `during`, which selects
-/// conversions but not their touches.
+/// Finds the conversions and the touches of a case. The log must not be cut to the query's
+/// `during`, which selects conversions but not their touches.
 pub(crate) struct Channels {
     goals: Goals,
     /// The query's `where` and `when`.
@@ -87,7 +87,8 @@ impl Channels {
         }
     }
 
-    /// The touches that led to a conversion. If the channel is a property, the conversion's own value is the last of them.
+    /// The touches that led to a conversion. If the channel is a property, the conversion's own
+    /// value is the last of them.
     pub fn touches(&self, case: &Case<'_>, goal: usize) -> impl Iterator<Item = u32> {
         let end = goal + usize::from(!matches!(self.source, Source::Activity));
         self.channels(case, self.lookback(case, goal, case.times[goal])..end)
@@ -106,7 +107,8 @@ impl Channels {
         })
     }
 
-    /// The first position before `end` that is within the window before `time`, and after any previous goal.
+    /// The first position before `end` that is within the window before `time`, and after any
+    /// previous goal.
     fn lookback(&self, case: &Case<'_>, end: usize, time: i64) -> usize {
         let earliest = time.saturating_sub(self.window);
         let start = case.times[..end].partition_point(|time| *time < earliest);

@@ -36,7 +36,8 @@ fn line(object: &Value, key: &str, field: &Value) -> String {
     format!("{}  {};\n", comment(field, "  "), property(object, key, field))
 }
 
-/// The schema of every `Option` allows null, but one that is omitted when `None` is never null unless it is marked so.
+/// The schema of every `Option` allows null, but one that is omitted when `None` is never null
+/// unless it is marked so.
 fn property(object: &Value, key: &str, field: &Value) -> String {
     let mut required = object["required"].as_array().into_iter().flatten();
     if required.any(|name| name == key) {

@@ -1,5 +1,5 @@
-//! Reads and tests the properties of events. Conditions are resolved against a log's dictionary once, so testing an
-//! event is a lookup.
+//! Reads and tests the properties of events. Conditions are resolved against a log's dictionary
+//! once, so testing an event is a lookup.
 
 use super::{Scope, chosen};
 use crate::log::{Case, Log};

@@ -74,7 +74,8 @@ impl Variants {
         enough.map_or(0, |at| at + 1)
     }
 
-    /// The SHA-256 of a text with one line per variant, giving its number of cases and its activities.
+    /// The SHA-256 of a text with one line per variant, giving its number of cases and its
+    /// activities.
     fn hash(&self, log: &Log) -> String {
         let mut hash = Sha256::new();
         for variant in &self.all {

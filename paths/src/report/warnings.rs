@@ -1,4 +1,5 @@
-//! Points out where a report may not mean what its reader expects, such as a misspelt activity or an unfinished period.
+//! Points out where a report may not mean what its reader expects, such as a misspelt activity or
+//! an unfinished period.
 
 mod amounts;
 mod properties;
@@ -47,7 +48,8 @@ impl From<Warning> for WarningRow {
     }
 }
 
-/// `names` are the reports that are computed with the warnings, and `all` says that they were requested as `all`.
+/// `names` are the reports that are computed with the warnings, and `all` says that they were
+/// requested as `all`.
 pub(super) fn report(
     parts: &Parts<'_>,
     names: &[&str],

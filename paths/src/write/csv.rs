@@ -1,4 +1,5 @@
-//! Writes CSV. Text that a spreadsheet would run as a formula is written as a formula that returns the text.
+//! Writes CSV. Text that a spreadsheet would run as a formula is written as a formula that returns
+//! the text.
 
 use super::outline::{Outline, unseen};
 use super::plain::plain;
@@ -93,8 +94,8 @@ fn cell(kind: Kind, text: &str) -> Cow<'_, str> {
     Cow::Borrowed(text)
 }
 
-/// Whether text needs escaping because a spreadsheet would run it as a formula, or a database would read it as null. Signed
-/// numbers are safe.
+/// Whether text needs escaping because a spreadsheet would run it as a formula, or a database would
+/// read it as null. Signed numbers are safe.
 fn is_run(text: &str) -> bool {
     let signs = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
     let trimmed = text.trim();

@@ -1,4 +1,5 @@
-//! Writes OCEL 2.0 as XML, in the order that other programs require: types, objects and then events.
+//! Writes OCEL 2.0 as XML, in the order that other programs require: types, objects and then
+//! events.
 
 use super::ocel_json::ALWAYS;
 use super::outline::{Kinds, Outline, activity, kind_name, own};
@@ -40,7 +41,8 @@ impl<W: Write> Elements<W> {
         self.close(element)
     }
 
-    /// Writes an attribute. `always` adds the timestamp [`ALWAYS`], because an object's attributes need a time.
+    /// Writes an attribute. `always` adds the timestamp [`ALWAYS`], because an object's attributes
+    /// need a time.
     fn attribute(&mut self, attribute: &Attribute, always: bool) -> io::Result<()> {
         let (kind, text) = plain(&attribute.value);
         let text = match (kind, &*text) {

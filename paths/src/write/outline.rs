@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::sync::Arc;
 
-/// Collects a log's columns, types and objects in a first pass. It stores cases only for OCEL, and never stores events.
+/// Collects a log's columns, types and objects in a first pass. It stores cases only for OCEL, and
+/// never stores events.
 pub struct Outline {
     format: Format,
     /// The index of each CSV column.
@@ -62,7 +63,8 @@ impl Outline {
         names
     }
 
-    /// Records what an event needs declared. Call it for every event before writing, unless the format is XES.
+    /// Records what an event needs declared. Call it for every event before writing, unless the
+    /// format is XES.
     pub fn see(&mut self, event: &Event) {
         match self.format {
             Format::Xes => {}

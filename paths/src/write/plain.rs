@@ -5,7 +5,8 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use std::borrow::Cow;
 
-/// A value's data type and canonical text. A value that is invalid for its type falls back to [`Kind::Text`].
+/// A value's data type and canonical text. A value that is invalid for its type falls back to
+/// [`Kind::Text`].
 pub(super) fn plain(value: &Value) -> (Kind, Cow<'_, str>) {
     let trimmed = value.text.trim();
     let written = match value.kind {

@@ -1,4 +1,5 @@
-//! Tests that written logs read back as the same events, and have the structure that other tools require.
+//! Tests that written logs read back as the same events, and have the structure that other tools
+//! require.
 
 use super::{Format, Outline, Writer};
 use crate::read::{Attribute, Case, Event, Kind, Objects, Ocel, Xes, key};
@@ -22,7 +23,8 @@ fn text() -> impl Strategy<Value = String> {
     "[ -~\t\r\né𝄞]{0,6}[a-z&<>\"'=][ -~\t\r\né]{0,4}"
 }
 
-/// Generates attributes whose names include their data type, because OCEL XML allows only one type per name.
+/// Generates attributes whose names include their data type, because OCEL XML allows only one type
+/// per name.
 fn attribute() -> impl Strategy<Value = (String, Attribute)> {
     let of = |kind: Kind, name: String, text: String| {
         let key = format!("{kind:?} {name}");

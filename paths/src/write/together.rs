@@ -25,7 +25,8 @@ impl Shared {
 }
 
 impl Together {
-    /// Merges an event into the pending one if it is a copy. Otherwise, returns the pending event and holds the new one.
+    /// Merges an event into the pending one if it is a copy. Otherwise, returns the pending event
+    /// and holds the new one.
     pub fn add(&mut self, event: &Event) -> Option<Shared> {
         let case = event.case.iter().map(|case| case.name.text.clone());
         let id = event.get(key::ID).filter(|id| !id.text.is_empty());

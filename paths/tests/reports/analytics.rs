@@ -1,5 +1,5 @@
-//! Pivot tables, funnels, cohorts, attribution, totals and volume against naive references. Each number's filter must
-//! also select exactly the cases that the reference counted.
+//! Pivot tables, funnels, cohorts, attribution, totals and volume against naive references. Each
+//! number's filter must also select exactly the cases that the reference counted.
 
 use super::sample::{GOAL, Path, Sample, TICK, ZONES, assert_near, list, paths};
 use super::{NAMES, best};
@@ -50,7 +50,8 @@ impl Sample {
         self.check(&cell["converted"], filter("converted"), |path| {
             is_in(path) && path.goal().is_some()
         });
-        // No event carries an amount itself, so in a sum per event, the path's first counted event takes it.
+        // No event carries an amount itself, so in a sum per event, the path's first counted event
+        // takes it.
         let adds_amount = |path: &Path| {
             let first =
                 path.events.iter().position(|event| only.is_none_or(|only| event.0 == only));

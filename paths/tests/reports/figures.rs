@@ -1,5 +1,6 @@
-//! On seeded shops, the condition behind each figure must select exactly the cases that the figure counted. Those are
-//! found without the condition, by computing the report for one customer at a time.
+//! On seeded shops, the condition behind each figure must select exactly the cases that the figure
+//! counted. Those are found without the condition, by computing the report for one customer at a
+//! time.
 
 use super::sample::list;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Cases in which a report could mislead: misspelt names, steps that stop, stray events and unfinished periods.
+//! Cases in which a report could mislead: misspelt names, steps that stop, stray events and
+//! unfinished periods.
 
 use serde_json::{Value, json};
 use sojourn_paths::{Definition, Event, Log, LogBuilder, Query, report};
@@ -47,7 +48,8 @@ fn names_that_match_nothing_get_a_warning() {
     assert_eq!(make("warnings", &log, config), json!([]));
 }
 
-/// Twenty checkouts a day for five weeks. Each is paid three minutes later, but only on the first days.
+/// Twenty checkouts a day for five weeks. Each is paid three minutes later, but only on the first
+/// days.
 fn shop(days_with_payments: i64) -> Vec<(i64, &'static str, i64)> {
     let events = (0..35 * 20).flat_map(|case| {
         let paid = (case < days_with_payments * 20).then_some((case, "paid", case * 4_320 + 180));
@@ -134,7 +136,8 @@ fn unfinished_funnels_and_cohorts_are_reported_beside_the_basic_forms() {
 fn paths_of_a_definition_end_after_their_last_touchpoint() {
     let text = "paths: visits\ntouchpoints: seen\nends: { after: 10d }";
     let definition = Definition::read(text).expect("a definition");
-    // The first customer's visits merge into one event, but keep the path open. The second has two paths.
+    // The first customer's visits merge into one event, but keep the path open. The second has two
+    // paths.
     let visits = [(1, 0), (1, 9), (1, 18), (2, 0), (2, 20)];
     let log = definition.view(&log(visits.map(|(case, day)| (case, "seen", day * DAY))));
     let query = definition.asked(Query::default());

@@ -8,8 +8,8 @@ pub const DAY: i64 = 86_400;
 const FIELDS: [&str; 3] = ["amount", "currency", "source"];
 pub const SHOP: &str = "paths: shop\ntouchpoints: [visit, paid, shipped]";
 
-/// Each line is a customer, an activity, a date in 2026 and any fields, as in `ann paid 01-31 amount=20`. A field is
-/// available both as a variable and as `event.FIELD`.
+/// Each line is a customer, an activity, a date in 2026 and any fields, as in
+/// `ann paid 01-31 amount=20`. A field is available both as a variable and as `event.FIELD`.
 pub fn log(lines: &str) -> Log {
     let mut log = LogBuilder::default();
     let names = |field: &str| [field.to_owned(), format!("event.{field}")];

@@ -1,7 +1,8 @@
-//! The JSON of reports is public, so it must not change by accident, down to key order, nulls and number formats.
+//! The JSON of reports is public, so it must not change by accident, down to key order, nulls and
+//! number formats.
 //!
-//! In snapshots.txt, a `query` line is followed by a line for each report, with its name and its JSON. A long report is
-//! stored as a hash.
+//! In snapshots.txt, a `query` line is followed by a line for each report, with its name and its
+//! JSON. A long report is stored as a hash.
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -20,7 +21,8 @@ const PATHS: [&[&str]; 5] = [
     &["mail", "cart"],
 ];
 
-/// Has enough customers for significance tests, and enough days and amounts for axes to have a remainder.
+/// Has enough customers for significance tests, and enough days and amounts for axes to have a
+/// remainder.
 fn log(query: &Query) -> Log {
     let has_starts = query.start_key.is_some();
     let mut log = if has_starts { LogBuilder::with_start() } else { LogBuilder::default() };

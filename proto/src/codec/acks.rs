@@ -1,5 +1,5 @@
-//! Encodes a stream's acknowledgements. prost measures a message again at each level of nesting, and a receipt lies three
-//! levels deep and has a part for each of its customer's journeys.
+//! Encodes a stream's acknowledgements. prost measures a message again at each level of nesting,
+//! and a receipt lies three levels deep and has a part for each of its customer's journeys.
 
 use super::Writer;
 use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, fate, item_result};

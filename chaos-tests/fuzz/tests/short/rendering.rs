@@ -62,7 +62,8 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
             doubled(30, "{{ nil }}"),
             "{% assign a = [{'a': {'a': {'a': 1}}}, 1] %}".to_owned()
                 + &times(30, "{% assign a = a | concat: a %}"),
-            // The template and the layout each fit the rendering budget, but together they exceed it.
+            // The template and the layout each fit the rendering budget, but together they exceed
+            // it.
             format!("{copies}{}\n===\n{copies}{{{{ content }}}}", times(2_500, "<ul><li>a")),
         ] {
             let why = render(&body).unwrap_err();

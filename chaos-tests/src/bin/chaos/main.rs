@@ -1,8 +1,8 @@
-//! Runs three to five real nodes under load, injects faults on a seeded schedule, and repairs them. It then checks the clients'
-//! history against the invariants and writes a report.
+//! Runs three to five real nodes under load, injects faults on a seeded schedule, and repairs them.
+//! It then checks the clients' history against the invariants and writes a report.
 //!
-//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation or an exit without a clear message, 12
-//! if the harness failed, and 2 for a usage error.
+//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation or an exit
+//! without a clear message, 12 if the harness failed, and 2 for a usage error.
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -31,7 +31,8 @@ struct Args {
     /// Write the Markdown report to this file
     #[arg(long, default_value = "chaos.md", value_name = "FILE")]
     report: PathBuf,
-    /// The maximum number of client calls per second; by default 150 for a release build and 30 for a debug build
+    /// The maximum number of client calls per second; by default 150 for a release build and 30 for
+    /// a debug build
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
     /// The number of shards, which must be a power of two

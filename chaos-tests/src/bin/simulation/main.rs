@@ -1,7 +1,7 @@
 //! Runs seeded simulations, and prints each violation with the command that reproduces it.
 //!
-//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation, 12 if a simulation crashed, 13 if two
-//! runs of one seed differed, and 2 for a usage error.
+//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation, 12 if a
+//! simulation crashed, 13 if two runs of one seed differed, and 2 for a usage error.
 
 use anyhow::Context;
 use clap::Parser;
@@ -35,7 +35,8 @@ struct Args {
     /// Reduce each failing simulation to a smaller one, and print how to run it
     #[arg(long)]
     shrink: bool,
-    /// Override a setting derived from the seed (`crashes=0`, `clients=2`, `fault_phase=3000`); can be repeated
+    /// Override a setting derived from the seed (`crashes=0`, `clients=2`, `fault_phase=3000`); can
+    /// be repeated
     #[arg(long, value_name = "NAME=NUMBER", value_parser = shrink::setting)]
     set: Vec<Setting>,
     /// Reintroduce a known bug, and stop at the first simulation that finds it
@@ -45,7 +46,8 @@ struct Args {
     /// Report passing simulations too
     #[arg(long, short)]
     verbose: bool,
-    /// Log to stderr, with node and time, using this filter: `debug`, `openraft=debug,sojourn_cluster=trace`
+    /// Log to stderr, with node and time, using this filter: `debug`,
+    /// `openraft=debug,sojourn_cluster=trace`
     #[arg(long, value_name = "FILTER")]
     log: Option<String>,
 }
@@ -169,7 +171,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// The requested simulations of a seed. With `--bug`, the default is the kind that can find that bug.
+/// The requested simulations of a seed. With `--bug`, the default is the kind that can find that
+/// bug.
 fn plans(args: &Args, seed: u64) -> Vec<Plan> {
     let of = args.of.or_else(|| where_to_look(args));
     let lists = (of != Some(OfArg::Shards)).then(|| Plan::of(seed));
@@ -238,7 +241,8 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
                         again => {
                             let again = again.map(|a| a.seen);
                             words.push(format!("first {:?}, then {again:?}", ended.seen));
-                            // Report nondeterminism only if the run had no other failure, since all others are more serious.
+                            // Report nondeterminism only if the run had no other failure, since all
+                            // others are more serious.
                             if bad == Bad::Not {
                                 bad = Bad::Replay;
                             }

@@ -1,4 +1,5 @@
-//! Sends webhooks to a real receiver while shard owners are killed. Every webhook must arrive at least once.
+//! Sends webhooks to a real receiver while shard owners are killed. Every webhook must arrive at
+//! least once.
 
 use crate::machine::{load, say, shown};
 use crate::senders::start_all;
@@ -53,8 +54,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut chance = chance::chance("actions")?;
     let mut sent = 0;
     let mut interruptions = 0;
-    // Send the webhooks in one round per kill, and kill the owner partway through each round. Otherwise, a fast machine could
-    // deliver all of them before the first kill.
+    // Send the webhooks in one round per kill, and kill the owner partway through each round.
+    // Otherwise, a fast machine could deliver all of them before the first kill.
     for round in 1..=args.kills {
         let customers = sent..count * round / args.kills;
         let kill_after = sent + chance.random_range(0..=customers.len() / 2);

@@ -1,7 +1,7 @@
 //! Measures how much linked identifiers and token authentication add to the CPU cost of a signal.
 //!
-//! Each configuration has its own node. The nodes take turns, and each ratio is the median over all rounds, so a change in the
-//! machine's speed affects all configurations equally.
+//! Each configuration has its own node. The nodes take turns, and each ratio is the median over all
+//! rounds, so a change in the machine's speed affects all configurations equally.
 
 use crate::machine::{cpu, quartiles, say};
 use anyhow::{Context, Result, ensure};
@@ -58,7 +58,8 @@ impl Subject {
         })
     }
 
-    /// Gives every customer a second identifier, and sends the measured signals through `identifier`.
+    /// Gives every customer a second identifier, and sends the measured signals through
+    /// `identifier`.
     async fn linked(mut self, identifier: &'static str) -> Result<Subject> {
         let settings = ["identity", "put", "crm_id", "visitor"];
         self.server.commands().ends(0, &settings).await?;
@@ -118,8 +119,8 @@ impl Subject {
     }
 }
 
-/// Returns each configuration's name and its CPU cost per signal in each round, in microseconds. The `--against` build, if any,
-/// comes first.
+/// Returns each configuration's name and its CPU cost per signal in each round, in microseconds.
+/// The `--against` build, if any, comes first.
 pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
     ensure!(args.rounds > 0 && args.signals > 0, "nothing to measure");
     let start = |name| Subject::start(name, args.cluster.setup());

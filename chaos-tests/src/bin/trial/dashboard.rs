@@ -80,8 +80,8 @@ async fn send(client: &Client, customers: std::ops::Range<u64>) -> Result<()> {
     pending.try_buffer_unordered(1_024).try_collect().await
 }
 
-/// Returns the dashboard's cards in two groups. The first reads only the types and times of signals; the second also reads their
-/// data.
+/// Returns the dashboard's cards in two groups. The first reads only the types and times of
+/// signals; the second also reads their data.
 fn cards() -> [Vec<wire::PathReportRequest>; 2] {
     let card = |report: &str, config: Value| wire::PathReportRequest {
         report: report.to_owned(),
@@ -130,7 +130,8 @@ async fn load(
     Ok((reports.collect::<Result<_>>()?, took))
 }
 
-/// Runs the same cards in DuckDB. Returns its time in seconds, and the customers, revenue and completed funnels.
+/// Runs the same cards in DuckDB. Returns its time in seconds, and the customers, revenue and
+/// completed funnels.
 fn duckdb(customers: u64) -> Result<(f64, Value)> {
     let file = tempfile::Builder::new().suffix(".csv").tempfile()?;
     let mut out = std::io::BufWriter::new(file.as_file());

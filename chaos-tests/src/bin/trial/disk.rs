@@ -41,7 +41,8 @@ fn bytes_in(path: &Path) -> Result<u64> {
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
-    // Frequent checkpoints imitate weeks of traffic, in which a checkpoint rarely has two signals for one customer.
+    // Frequent checkpoints imitate weeks of traffic, in which a checkpoint rarely has two signals
+    // for one customer.
     let mut server =
         Server::start(args.cluster.setup().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "2")).await?;
     let client = server.client()?;

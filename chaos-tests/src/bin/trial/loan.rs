@@ -23,7 +23,8 @@ pub struct Args {
     /// Use one application in N; 1 uses all of them
     #[arg(long, default_value_t = 1, value_name = "N")]
     part: u64,
-    /// Use this many synthetic applications instead of the loan file [default without the file: 2000]
+    /// Use this many synthetic applications instead of the loan file [default without the file:
+    /// 2000]
     #[arg(long, value_name = "N", conflicts_with = "part", value_parser = clap::value_parser!(u32).range(50..))]
     synthetic: Option<u32>,
     /// How long a killed node stays down

@@ -1,5 +1,5 @@
-//! Benchmarks and long-running scenarios with real nodes on this machine. They take minutes to hours, and print their
-//! measurements. The exit code is 1 if a check fails.
+//! Benchmarks and long-running scenarios with real nodes on this machine. They take minutes to
+//! hours, and print their measurements. The exit code is 1 if a check fails.
 
 mod access;
 mod actions;
@@ -28,26 +28,30 @@ struct Trial {
 
 #[derive(Debug, clap::Subcommand)]
 enum Kind {
-    /// Import the loan file into three nodes, with and without disruptions, and check that the counts are exact
+    /// Import the loan file into three nodes, with and without disruptions, and check that the
+    /// counts are exact
     Loan(loan::Args),
     /// Kill owners under load, and measure the longest gap in service
     Gaps(gaps::Args),
     /// Add, drain and replace nodes under load, and measure duration, gaps, throughput and balance
     Moves(moves::Args),
-    /// Migrate executions under load while a node is killed, and measure the duration and the effect on signal latency
+    /// Migrate executions under load while a node is killed, and measure the duration and the
+    /// effect on signal latency
     Migrate(migrate::Args),
     /// Check that every webhook reaches a real receiver while owners are killed
     Actions(actions::Args),
-    /// Check that timers all fire when they are due together or an hour overdue, and that signals are answered meanwhile
+    /// Check that timers all fire when they are due together or an hour overdue, and that signals
+    /// are answered meanwhile
     Timers(timers::Args),
-    /// Measure history and backup bytes per signal, and backup and restore times, on one node with 200 B of varied data per
-    /// signal
+    /// Measure history and backup bytes per signal, and backup and restore times, on one node with
+    /// 200 B of varied data per signal
     Disk(disk::Args),
     /// Compare the CPU cost of a signal with linked identifiers, with a token, and in another build
     Cost(cost::Args),
     /// Measure a dashboard of eight cards against DuckDB, and the latency of signals meanwhile
     Dashboard(dashboard::Args),
-    /// Measure the figures in docs/production/performance.md, optionally alternating with another build
+    /// Measure the figures in docs/production/performance.md, optionally alternating with another
+    /// build
     Table(table::Args),
 }
 

@@ -1,4 +1,5 @@
-//! A migration under load, with a node killed midway: its duration, and its effect on the latency of signals.
+//! A migration under load, with a node killed midway: its duration, and its effect on the latency
+//! of signals.
 
 use crate::machine::{load, say, shown};
 use anyhow::Result;

@@ -1,4 +1,5 @@
-//! Adds, drains and replaces nodes of a loaded cluster. Measures the duration, the effect on clients and the final balance.
+//! Adds, drains and replaces nodes of a loaded cluster. Measures the duration, the effect on
+//! clients and the final balance.
 
 use crate::machine::{load, say, shown};
 use anyhow::{Context, Result, ensure};
@@ -49,7 +50,8 @@ pub async fn run(args: &Args) -> Result<bool> {
         args.cluster.shards,
         load()?
     ))?;
-    // Keep sending to the customers created above. The high `rounds_before` gives these signals unused IDs.
+    // Keep sending to the customers created above. The high `rounds_before` gives these signals
+    // unused IDs.
     let plan = Plan {
         pace: Pace::Rate(rate),
         customers: args.executions,

@@ -1,5 +1,5 @@
-//! Measures the figures in docs/production/performance.md. Rounds alternate between this build and another, if one is given, so that
-//! a change in the machine's speed affects both alike.
+//! Measures the figures in docs/production/performance.md. Rounds alternate between this build and
+//! another, if one is given, so that a change in the machine's speed affects both alike.
 
 mod aged;
 mod audiences;
@@ -37,10 +37,12 @@ pub struct Args {
     /// The rates at which to measure latency, in signals per second
     #[arg(long, default_value = "200,1000,3000", value_name = "N,…", value_delimiter = ',')]
     rates: Vec<u32>,
-    /// The duration in seconds of each latency measurement, and of the throughput measurement in `aged`
+    /// The duration in seconds of each latency measurement, and of the throughput measurement in
+    /// `aged`
     #[arg(long, default_value_t = 60, value_name = "N")]
     sustain: u64,
-    /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for the other parts
+    /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for
+    /// the other parts
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     rows: Option<u32>,
     /// Seconds until the timers are due. Their import must finish 11 seconds earlier
@@ -58,7 +60,8 @@ pub struct Args {
     /// How many owners to kill
     #[arg(long, default_value_t = 20, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     kills: u32,
-    /// How long to leave nodes idle before reading their memory or loading their first pages, in seconds
+    /// How long to leave nodes idle before reading their memory or loading their first pages, in
+    /// seconds
     #[arg(long, default_value_t = 60, value_name = "N")]
     idle: u64,
     #[command(flatten)]
@@ -101,7 +104,8 @@ enum Part {
     Growth,
     /// The cost of 100 audiences with many customers
     Audiences,
-    /// The demo's workspace after half a year: first pages, previews, dashboards and the sustained rate
+    /// The demo's workspace after half a year: first pages, previews, dashboards and the sustained
+    /// rate
     Aged,
 }
 
@@ -115,7 +119,8 @@ impl Args {
         [self.cluster.setup()].into_iter().chain(other).collect()
     }
 
-    /// Runs a job on new nodes of each build in turn. Returns each build's median for each of the job's figures.
+    /// Runs a job on new nodes of each build in turn. Returns each build's median for each of the
+    /// job's figures.
     async fn alternate<const N: usize>(
         &self,
         job: impl AsyncFn(Setup) -> Result<[f64; N]>,
@@ -170,7 +175,8 @@ impl Page {
         machine::say(format_args!("{line}"))
     }
 
-    /// Adds a row. `values` has this build's result, followed by that of the `--against` build if there is one.
+    /// Adds a row. `values` has this build's result, followed by that of the `--against` build if
+    /// there is one.
     fn row(&mut self, what: &str, values: &[f64], target: Target) -> Result<()> {
         let ours = values.first().copied();
         let theirs = values.get(1).copied();

@@ -1,5 +1,5 @@
-//! Checks that a burst of timers fires completely while signals are still served. The timers are first due in the same second,
-//! and then overdue after downtime.
+//! Checks that a burst of timers fires completely while signals are still served. The timers are
+//! first due in the same second, and then overdue after downtime.
 
 use crate::machine::{load, say, shown};
 use crate::senders::{start_all, ticking, times};
@@ -43,7 +43,8 @@ pub struct Args {
     pub cluster: crate::Cluster,
 }
 
-/// How many timers have not fired. A report reads counters, whereas a count would scan every execution.
+/// How many timers have not fired. A report reads counters, whereas a count would scan every
+/// execution.
 async fn waiting(client: &Client) -> Result<u64> {
     Ok(client.report("due", None).await?.active)
 }
@@ -56,8 +57,8 @@ fn after(seconds: u64) -> Result<(String, Duration)> {
     Ok((when.to_string(), left))
 }
 
-/// Creates timers that are due in the same second, and waits until they have fired. `create` sends a `t.now` signal for
-/// each, with its argument in the field `when`.
+/// Creates timers that are due in the same second, and waits until they have fired. `create` sends
+/// a `t.now` signal for each, with its argument in the field `when`.
 pub async fn together(
     client: &Client,
     args: &Args,
@@ -140,7 +141,8 @@ pub struct Burst {
 }
 
 impl Burst {
-    /// Prints the result, and returns whether the median latency stayed within twice its usual value.
+    /// Prints the result, and returns whether the median latency stayed within twice its usual
+    /// value.
     fn report(&self, what: &str) -> Result<bool> {
         let twice = self.latency.0 <= self.calm.0 * 2;
         say(format_args!(

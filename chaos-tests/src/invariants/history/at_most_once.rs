@@ -1,5 +1,5 @@
-//! **Applied at most once.** No signal or timer occurs twice in a customer's timeline, however often clients resend. Each
-//! execution's events are numbered consecutively.
+//! **Applied at most once.** No signal or timer occurs twice in a customer's timeline, however
+//! often clients resend. Each execution's events are numbered consecutively.
 
 use crate::history::{Finals, History};
 use crate::invariants::once::once;

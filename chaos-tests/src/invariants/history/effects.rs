@@ -1,5 +1,5 @@
-//! **Every pending action is settled.** Each webhook in a timeline arrives at least once after its decision, always with the same
-//! key and body, and is settled. No other webhook arrives.
+//! **Every pending action is settled.** Each webhook in a timeline arrives at least once after its
+//! decision, always with the same key and body, and is settled. No other webhook arrives.
 
 use crate::history::{Finals, History};
 use crate::hook::Got;

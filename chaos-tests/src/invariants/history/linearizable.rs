@@ -1,9 +1,11 @@
-//! **Reads are linearizable.** Each customer's signals and reads have a total order that agrees with every response, and with
-//! real time: a call that returned before another started comes first.
+//! **Reads are linearizable.** Each customer's signals and reads have a total order that agrees
+//! with every response, and with real time: a call that returned before another started comes
+//! first.
 //!
-//! The timeline orders the signals. Both entries and reads give the execution's run and event count, so it is enough to compare
-//! those, as in [`crate::invariants::simulation::linearizable`]. Timers and action results are not client calls, and have no
-//! interval. A read's log position must also not precede that of a receipt issued before the read started.
+//! The timeline orders the signals. Both entries and reads give the execution's run and event
+//! count, so it is enough to compare those, as in [`crate::invariants::simulation::linearizable`].
+//! Timers and action results are not client calls, and have no interval. A read's log position must
+//! also not precede that of a receipt issued before the read started.
 
 use crate::history::{ExecutionRead, Finals, History, place_after};
 use std::collections::BTreeMap;
@@ -12,7 +14,8 @@ use std::collections::BTreeMap;
 struct Placed {
     begun: u64,
     ended: u64,
-    /// The execution's progress, and whether this is a read. A read sorts after the signal whose result it saw.
+    /// The execution's progress, and whether this is a read. A read sorts after the signal whose
+    /// result it saw.
     place: (ExecutionRead, bool),
     /// The log index of the signal's decision, or of the read.
     index: Option<u64>,

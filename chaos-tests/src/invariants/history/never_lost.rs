@@ -1,5 +1,6 @@
-//! **Acknowledged signals are never lost or reordered.** Each occurs exactly once in its customer's timeline, before any signal
-//! that was sent after its acknowledgement. Signals that one client pipelines keep their order if their first attempts succeed.
+//! **Acknowledged signals are never lost or reordered.** Each occurs exactly once in its customer's
+//! timeline, before any signal that was sent after its acknowledgement. Signals that one client
+//! pipelines keep their order if their first attempts succeed.
 
 use crate::history::{Answer, Attempt, Finals, History};
 use std::collections::BTreeMap;

@@ -1,5 +1,6 @@
-//! **A shard has one owner.** No replica applies decisions from two owners in one term (the metric `owner_conflicts`). Decisions
-//! by deposed owners are ignored, and occur only during faults (`decisions_ignored`).
+//! **A shard has one owner.** No replica applies decisions from two owners in one term (the metric
+//! `owner_conflicts`). Decisions by deposed owners are ignored, and occur only during faults
+//! (`decisions_ignored`).
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,8 @@ pub struct Sample {
     pub ignored: u64,
 }
 
-/// Reports the processes that ever saw two owners, or that ignored decisions after the faults ended at `calm`.
+/// Reports the processes that ever saw two owners, or that ignored decisions after the faults ended
+/// at `calm`.
 pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let mut of: BTreeMap<(usize, u32), Vec<&Sample>> = BTreeMap::new();

@@ -1,5 +1,6 @@
-//! **Receipts are accurate.** A resent signal gets the complete original receipt, marked as a duplicate if the original had
-//! already been returned. A receipt's position, decision and outcome match the timeline.
+//! **Receipts are accurate.** A resent signal gets the complete original receipt, marked as a
+//! duplicate if the original had already been returned. A receipt's position, decision and outcome
+//! match the timeline.
 
 use crate::history::{Answer, Finals, History};
 use crate::invariants::receipts::true_of;

@@ -1,5 +1,5 @@
-//! **Timers are neither lost nor early.** Unless it is cancelled, each timer fires exactly once, and its recorded time is not
-//! before its due time. No timer fires after its visit has ended.
+//! **Timers are neither lost nor early.** Unless it is cancelled, each timer fires exactly once,
+//! and its recorded time is not before its due time. No timer fires after its visit has ended.
 
 use crate::history::{Finals, History};
 use crate::invariants::events;

@@ -1,5 +1,6 @@
-//! **An unknown outcome is never reported as a failure.** If every attempt to send a signal was refused, it is in no timeline.
-//! Nor is any signal that no client sent, and invalid signals get no receipt.
+//! **An unknown outcome is never reported as a failure.** If every attempt to send a signal was
+//! refused, it is in no timeline. Nor is any signal that no client sent, and invalid signals get no
+//! receipt.
 
 use crate::history::{Answer, Attempt, Finals, History, signal_of};
 

@@ -1,5 +1,5 @@
-//! **The cluster recovers after the faults** (liveness). Once it reports that it is healthy, every valid signal and every read
-//! succeeds within its deadline.
+//! **The cluster recovers after the faults** (liveness). Once it reports that it is healthy, every
+//! valid signal and every read succeeds within its deadline.
 
 use crate::history::{Answer, History};
 

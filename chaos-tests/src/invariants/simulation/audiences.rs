@@ -1,9 +1,9 @@
-//! **Audiences are accurate.** Each membership matches its condition, re-evaluated from the signals in history, and each count
-//! matches the members.
+//! **Audiences are accurate.** Each membership matches its condition, re-evaluated from the signals
+//! in history, and each count matches the members.
 //!
-//! A *notice* is the internal signal that says that a customer joined or left an audience. Notices must be true, alternate
-//! between joining and leaving, and be processed once. Only notices and dates may start executions, and notices must respect
-//! `per_day`.
+//! A *notice* is the internal signal that says that a customer joined or left an audience. Notices
+//! must be true, alternate between joining and leaving, and be processed once. Only notices and
+//! dates may start executions, and notices must respect `per_day`.
 
 use sojourn_journey::customers::audience::{Key, notice_of};
 use sojourn_journey::customers::customer::Customer;
@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
 
-/// The tolerance when a condition is compared with the engine's result. The engine counts signals in time buckets, and evaluates
-/// memberships slightly before the time of its decision.
+/// The tolerance when a condition is compared with the engine's result. The engine counts signals
+/// in time buckets, and evaluates memberships slightly before the time of its decision.
 const SLACK: Span = Span(100_000);
 /// The type of the signals that have an amount.
 pub const ORDER: &str = "app.order";
@@ -49,11 +49,13 @@ impl fmt::Display for Condition {
 pub struct Definition {
     /// The name of both the audience and the journey that it starts.
     pub name: &'static str,
-    /// The conditions that edits choose from. An audience with only one exists from the start, and is never edited.
+    /// The conditions that edits choose from. An audience with only one exists from the start, and
+    /// is never edited.
     pub conditions: &'static [Condition],
     /// How many seconds a change of membership must last before it is announced.
     pub settle: i64,
-    /// The daily limit on each entry rule of the audience's journey, or `None` if it has no journey.
+    /// The daily limit on each entry rule of the audience's journey, or `None` if it has no
+    /// journey.
     pub per_day: Option<usize>,
 }
 
@@ -69,7 +71,8 @@ pub struct Sent {
     pub renews: Option<Time>,
 }
 
-/// A signal that the engine raised itself, because a customer joined or left an audience (a notice) or a date became due.
+/// A signal that the engine raised itself, because a customer joined or left an audience (a notice)
+/// or a date became due.
 #[derive(Clone, Debug)]
 pub struct Raised {
     pub id: String,
@@ -91,7 +94,8 @@ pub enum Entry {
     Raised(Raised),
     /// The step of a merge that brings in another record, with its pending notices.
     Adopted,
-    /// Any other step of a merge, or a repair of the record's time. Both can change memberships without a signal.
+    /// Any other step of a merge, or a repair of the record's time. Both can change memberships
+    /// without a signal.
     Disturbed,
     /// Something other than a notice or a date started an execution.
     StrayStart,
@@ -119,8 +123,8 @@ pub struct Observed {
     pub people: Vec<Person>,
     /// The number of members that the shards report for each audience.
     pub counts: BTreeMap<Key, u64>,
-    /// The end of the simulation, as a range that allows for clock skew and processing delay. Each membership must be correct at
-    /// some time in it.
+    /// The end of the simulation, as a range that allows for clock skew and processing delay. Each
+    /// membership must be correct at some time in it.
     pub end: RangeInclusive<Time>,
 }
 
@@ -159,8 +163,8 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether the condition has this value at some time in a range. Checking both ends is enough, because a condition changes at
-    /// most once while no signals arrive.
+    /// Whether the condition has this value at some time in a range. Checking both ends is enough,
+    /// because a condition changes at most once while no signals arrive.
     fn can_be(&self, value: bool, condition: Condition, times: &RangeInclusive<Time>) -> bool {
         let ends = [times.start().plus(Span(-SLACK.0)), *times.end()];
         ends.into_iter().any(|t| self.holds(condition, t) == value)
@@ -192,7 +196,8 @@ impl Person {
     }
 }
 
-/// Returns the violations. Call this only after all audiences have been computed and no membership update is overdue.
+/// Returns the violations. Call this only after all audiences have been computed and no membership
+/// update is overdue.
 pub fn check(observed: &Observed) -> Vec<String> {
     let mut broken = Vec::new();
     for person in &observed.people {
@@ -238,7 +243,8 @@ fn membership(
         .then(|| format!("membership of {name} is {member}, but `{condition}` is not"))
 }
 
-/// The notices of one audience, with their positions and whether each says that the customer joined.
+/// The notices of one audience, with their positions and whether each says that the customer
+/// joined.
 fn notices<'a>(
     timeline: &'a [Entry],
     name: &'a str,
@@ -263,8 +269,8 @@ fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
     })
 }
 
-/// Checks that each joined or left notice was true when it was raised. The change must also have been caused by a signal or by
-/// the passage of time, and have lasted for `settle`.
+/// Checks that each joined or left notice was true when it was raised. The change must also have
+/// been caused by a signal or by the passage of time, and have lasted for `settle`.
 fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
     notices(timeline, definition.name).find_map(|(index, notice, joined)| {
         let Raised { id, at, .. } = notice;
@@ -316,8 +322,9 @@ fn once(timeline: &[Entry]) -> Option<String> {
     let mut entered = BTreeSet::new();
     timeline.iter().find_map(|entry| {
         if matches!(entry, Entry::Adopted) {
-            // A merge brings in the other record's pending notices. If both records changed at the same instant, such a notice
-            // legitimately repeats an ID that this timeline already has.
+            // A merge brings in the other record's pending notices. If both records changed at the
+            // same instant, such a notice legitimately repeats an ID that this timeline already
+            // has.
             seen.retain(|(kind, _)| notice_of(kind).is_none());
         }
         let Entry::Raised(raised) = entry else {
@@ -334,7 +341,8 @@ fn once(timeline: &[Entry]) -> Option<String> {
     })
 }
 
-/// Checks that the renewal date never fired early, and that it did fire if it was in the future when it was set.
+/// Checks that the renewal date never fired early, and that it did fire if it was in the future
+/// when it was set.
 fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
     let mut armed = None;
     let mut has_fired = false;

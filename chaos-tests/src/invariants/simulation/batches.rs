@@ -1,5 +1,6 @@
-//! **Batches apply exactly once.** A batch selects each matching execution once, and none that started after the selection. It
-//! changes each at most once, only while the batch is running, and reports exactly the changes that it made.
+//! **Batches apply exactly once.** A batch selects each matching execution once, and none that
+//! started after the selection. It changes each at most once, only while the batch is running, and
+//! reports exactly the changes that it made.
 
 use super::merges::History;
 use sojourn_engine::catalog::batches::operation;
@@ -104,8 +105,9 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
         for part in decision.parts.iter().filter(|part| !part.events.is_empty()) {
             *changed.entry(decision.execution_id(part)).or_default() += 1;
         }
-        // Migrations are exempt. One may read history after checking that the batch is running, so its decision can carry a later
-        // catalog position, at which the batch has been paused or cancelled.
+        // Migrations are exempt. One may read history after checking that the batch is running, so
+        // its decision can carry a later catalog position, at which the batch has been paused or
+        // cancelled.
         let record = observed.records.get(decision.catalog as usize);
         let state = record.and_then(Option::as_ref).map(CatalogBatch::state);
         if state != Some(BatchState::Running) && !matches!(operation, Some(Operation::Migrate(_))) {
@@ -120,7 +122,8 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
     if done.len() != own.len() {
         broken.push(format!("{} are done, but it made {} decisions", done.len(), own.len()));
     }
-    // Signal batches are exempt: a signal goes to the customer, so it may also change executions that were not selected.
+    // Signal batches are exempt: a signal goes to the customer, so it may also change executions
+    // that were not selected.
     if !matches!(operation, Some(Operation::Signal(_))) && !changed.keys().eq(&done) {
         let changed: BTreeSet<ExecutionId> = changed.into_keys().collect();
         for id in changed.symmetric_difference(&done) {

@@ -1,8 +1,10 @@
-//! **Reads of customers are linearizable.** A customer's signals and reads have a total order that agrees with every response and
-//! with real time. The response "no execution is known" must precede the first decision that starts one, but is not ordered
-//! against earlier signals that were only stored.
+//! **Reads of customers are linearizable.** A customer's signals and reads have a total order that
+//! agrees with every response and with real time. The response "no execution is known" must precede
+//! the first decision that starts one, but is not ordered against earlier signals that were only
+//! stored.
 //!
-//! History gives the order of the decisions. Otherwise, the check works like [`super::linearizable`].
+//! History gives the order of the decisions. Otherwise, the check works like
+//! [`super::linearizable`].
 
 use super::linearizable::{Placed, in_wrong_order};
 use crate::simulation::shards::books::{Answer, Call, Finals, ObservedEvent, Request};

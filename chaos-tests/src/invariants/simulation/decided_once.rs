@@ -1,5 +1,5 @@
-//! **A signal is decided once.** At most one decision has its ID, however often and wherever it is sent, across restarts and
-//! replica moves.
+//! **A signal is decided once.** At most one decision has its ID, however often and wherever it is
+//! sent, across restarts and replica moves.
 
 use crate::simulation::shards::books::Finals;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! **Every pending action is settled.** Each is settled once, and as done only if the endpoint accepted it. Nothing is sent
-//! before its event is committed, and all attempts have the same body.
+//! **Every pending action is settled.** Each is settled once, and as done only if the endpoint
+//! accepted it. Nothing is sent before its event is committed, and all attempts have the same body.
 
 use crate::simulation::shards::books::{ActionId, Bounds, Customer, Finals, ObservedEvent, Sent};
 use sojourn_cluster::GroupId;

@@ -1,5 +1,6 @@
-//! **A held execution does not move,** except by an operator's override. Its timers do not fire, and its signals are queued until
-//! it is resumed. Holds and resumes alternate. Queued signals must be processed after a resume, but their order is not checked.
+//! **A held execution does not move,** except by an operator's override. Its timers do not fire,
+//! and its signals are queued until it is resumed. Holds and resumes alternate. Queued signals must
+//! be processed after a resume, but their order is not checked.
 
 use crate::simulation::shards::books::{Bounds, Customer, Finals, ObservedEvent};
 use std::collections::BTreeMap;
@@ -96,7 +97,8 @@ pub fn left(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
     left
 }
 
-/// Reports signals that are still queued long after the faults, although their execution is not held.
+/// Reports signals that are still queued long after the faults, although their execution is not
+/// held.
 pub fn forgotten(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     let calm = i64::try_from(bounds.end.0.saturating_sub(bounds.calm)).unwrap_or(0);
     if calm < FORGOTTEN {

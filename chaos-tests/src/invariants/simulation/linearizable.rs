@@ -1,9 +1,10 @@
-//! **Reads are linearizable.** A list's appends and reads have a total order that agrees with every response, and with real time:
-//! a call that returned before another started comes first.
+//! **Reads are linearizable.** A list's appends and reads have a total order that agrees with every
+//! response, and with real time: a call that returned before another started comes first.
 //!
-//! The final list orders the appends, and every read must return a prefix of it. A read of `n` IDs therefore lies between the
-//! appends at indexes `n - 1` and `n`. Each call lasts until its response, or forever if it has none. The order exists exactly
-//! when no pair of these intervals contradicts it (Herlihy and Wing, *Linearizability*, 1990).
+//! The final list orders the appends, and every read must return a prefix of it. A read of `n` IDs
+//! therefore lies between the appends at indexes `n - 1` and `n`. Each call lasts until its
+//! response, or forever if it has none. The order exists exactly when no pair of these intervals
+//! contradicts it (Herlihy and Wing, *Linearizability*, 1990).
 
 use super::places;
 use crate::simulation::judge::Finals;
@@ -22,8 +23,8 @@ pub(super) struct Placed {
     pub what: String,
 }
 
-/// Finds where the total order contradicts real time. In each pair `(a, b)`, `a` returned before `b` started, yet `b` is
-/// ordered first.
+/// Finds where the total order contradicts real time. In each pair `(a, b)`, `a` returned before
+/// `b` started, yet `b` is ordered first.
 pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Placed>)> {
     placed.sort_by_key(|p| (p.place, p.begun));
     let mut wrong = Vec::new();

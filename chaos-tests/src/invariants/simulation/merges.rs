@@ -32,7 +32,8 @@ pub struct History {
 }
 
 impl History {
-    /// Follows `next` from a record to the end of the chain; `None` if a record is missing or the chain is a loop.
+    /// Follows `next` from a record to the end of the chain; `None` if a record is missing or the
+    /// chain is a loop.
     fn follow<'a>(
         &'a self,
         start: impl Fn(&CustomerState) -> bool,
@@ -53,8 +54,8 @@ impl History {
     }
 }
 
-/// Returns the violations. The signals in `repeatable` may be processed twice, because after an unlink a resend can reach a
-/// different customer.
+/// Returns the violations. The signals in `repeatable` may be processed twice, because after an
+/// unlink a resend can reach a different customer.
 pub fn check(
     history: &History,
     acknowledged: &[Acknowledged],

@@ -1,12 +1,13 @@
-//! **Decisions follow the catalog.** A customer's decisions never go back to an older catalog, even when the owner changes. An
-//! execution starts on the live version, and keeps that version's timers.
+//! **Decisions follow the catalog.** A customer's decisions never go back to an older catalog, even
+//! when the owner changes. An execution starts on the live version, and keeps that version's
+//! timers.
 
 use crate::simulation::shards::books::{Finals, ObservedEvent};
 use crate::simulation::shards::journey::due_after;
 use std::collections::BTreeMap;
 
-/// Returns the violations. [`Line::catalog`](crate::simulation::shards::books::Line::catalog) holds the journey's live version,
-/// which stands in for the catalog's position.
+/// Returns the violations. [`Line::catalog`](crate::simulation::shards::books::Line::catalog) holds
+/// the journey's live version, which stands in for the catalog's position.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

@@ -1,5 +1,5 @@
-//! **A decision is applied to exactly the state on which it was made.** Each of a customer's decisions names its predecessor, and
-//! an execution's events are numbered consecutively.
+//! **A decision is applied to exactly the state on which it was made.** Each of a customer's
+//! decisions names its predecessor, and an execution's events are numbered consecutively.
 
 use crate::simulation::shards::books::Finals;
 use std::collections::BTreeMap;

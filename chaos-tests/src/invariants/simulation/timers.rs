@@ -1,5 +1,6 @@
-//! **Timers are neither lost nor early.** A timer fires once, and not before it is due by the owner's clock or in true time.
-//! Unless its visit ends, it must fire even if the owner changes. A hold defers it until the resume.
+//! **Timers are neither lost nor early.** A timer fires once, and not before it is due by the
+//! owner's clock or in true time. Unless its visit ends, it must fire even if the owner changes. A
+//! hold defers it until the resume.
 
 use crate::simulation::shards::books::{Bounds, Customer, Finals, ObservedEvent, TimerId};
 use crate::simulation::shards::replica::EPOCH;
@@ -73,8 +74,9 @@ pub fn lost(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     overdue(finals, bounds, LOST)
 }
 
-/// The timers that are still armed at the end, except in held executions. A new visit cancels the previous visit's timers, and
-/// the end of an execution cancels all. A timer that expires during a hold is due at the resume.
+/// The timers that are still armed at the end, except in held executions. A new visit cancels the
+/// previous visit's timers, and the end of an execution cancels all. A timer that expires during a
+/// hold is due at the resume.
 fn standing(customer: &Customer) -> BTreeMap<TimerId, i64> {
     let mut standing: BTreeMap<TimerId, i64> = BTreeMap::new();
     let mut held = BTreeSet::new();

@@ -1,5 +1,5 @@
-//! **Receipts are accurate.** A receipt's decision is in history at the stated index, a refused signal is never applied, and at
-//! most one receipt per signal is not marked as a duplicate.
+//! **Receipts are accurate.** A receipt's decision is in history at the stated index, a refused
+//! signal is never applied, and at most one receipt per signal is not marked as a duplicate.
 
 use crate::simulation::shards::books::{Answer, Call, Finals, Request};
 use sojourn_cluster::GroupId;

@@ -1,5 +1,5 @@
-//! **An unknown outcome is never reported as a failure.** A refused append never appears in the list, so a client can safely
-//! resend it with another ID.
+//! **An unknown outcome is never reported as a failure.** A refused append never appears in the
+//! list, so a client can safely resend it with another ID.
 
 use crate::simulation::judge::Finals;
 use crate::simulation::record::{Answer, Call, Request};

@@ -1,9 +1,9 @@
-//! The audience workload: a workspace whose journeys start when a customer joins or leaves an audience, or when a date is due.
-//! Clients send signals, merge customers and edit one of the audiences, and [`crate::invariants::simulation::audiences`] checks
-//! the result.
+//! The audience workload: a workspace whose journeys start when a customer joins or leaves an
+//! audience, or when a date is due. Clients send signals, merge customers and edit one of the
+//! audiences, and [`crate::invariants::simulation::audiences`] checks the result.
 //!
-//! Each customer is active only briefly, so most time windows in conditions expire after the customer has been evicted from
-//! memory.
+//! Each customer is active only briefly, so most time windows in conditions expire after the
+//! customer has been evicted from memory.
 
 mod observe;
 pub mod places;
@@ -80,8 +80,8 @@ const DEFINITIONS: [Definition; 5] = [
     EDITED,
 ];
 
-/// The template for an audience's journey. Both joining and leaving are entry rules, so that history records each change for the
-/// checker, even if the entry is refused.
+/// The template for an audience's journey. Both joining and leaving are entry rules, so that
+/// history records each change for the checker, even if the entry is refused.
 const JOURNEY: &str = "
 journey: NAME
 reentry: { mode: after_exit }
@@ -112,7 +112,8 @@ fn text(definition: &Definition, condition: Condition) -> String {
     format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s\n")
 }
 
-/// Saves a revision of an audience. Call this within a catalog change, whose position becomes the revision number.
+/// Saves a revision of an audience. Call this within a catalog change, whose position becomes the
+/// revision number.
 fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, at: i64) {
     state.audiences.put(stored::CatalogDraft {
         workspace: WORKSPACE.to_owned(),
@@ -183,7 +184,8 @@ fn identifier(kind: usize, customer: u64) -> Identifier {
 }
 
 impl Clients {
-    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the
+    /// simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(53)),
@@ -202,8 +204,8 @@ impl Clients {
         }
     }
 
-    /// Returns a new signal, or sometimes a recent one to resend. Every third customer also uses a `visitor` identifier, and a
-    /// signal with both identifiers merges the two records.
+    /// Returns a new signal, or sometimes a recent one to resend. Every third customer also uses a
+    /// `visitor` identifier, and a signal with both identifiers merges the two records.
     fn signal(&mut self, customer: u64, now: u64) -> v1::Signal {
         let sent = self.signals.len() as u64;
         if sent > 0 && self.dice.once_in(4) {

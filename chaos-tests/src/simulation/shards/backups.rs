@@ -1,5 +1,5 @@
-//! Takes incremental backups of shards during faults, and restores each immediately. Consecutive backups may come from different
-//! replicas.
+//! Takes incremental backups of shards during faults, and restores each immediately. Consecutive
+//! backups may come from different replicas.
 
 use crate::simulation::Simulation;
 use bytes::Bytes;

@@ -1,5 +1,6 @@
-//! An operator who starts, pauses, resumes and cancels batches in the workspace whose customers are being merged. The
-//! engine's real coordinator and runners carry them out, and [`crate::invariants::simulation::batches`] checks the result.
+//! An operator who starts, pauses, resumes and cancels batches in the workspace whose customers are
+//! being merged. The engine's real coordinator and runners carry them out, and
+//! [`crate::invariants::simulation::batches`] checks the result.
 
 use super::journey::JOURNEY;
 use super::merges::WORKSPACE;
@@ -37,14 +38,16 @@ pub struct Operator {
     dice: Dice,
     /// The node that runs the newest batch coordinator, and that node's incarnation.
     coordinator: Option<(NodeId, Option<u64>)>,
-    /// Incremented for each new coordinator. A superseded one finishes its current round, so two can overlap.
+    /// Incremented for each new coordinator. A superseded one finishes its current round, so two
+    /// can overlap.
     generation: Arc<AtomicU64>,
     /// The executions that were active when each batch was started.
     active: BTreeMap<u64, BTreeSet<ExecutionId>>,
 }
 
 impl Operator {
-    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the
+    /// simulation's random numbers.
     pub fn new(seed: u64) -> Operator {
         Operator {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(41)),
@@ -54,7 +57,8 @@ impl Operator {
         }
     }
 
-    /// Picks a random batch operation. Most are not idempotent, so that applying one twice is visible to the checker.
+    /// Picks a random batch operation. Most are not idempotent, so that applying one twice is
+    /// visible to the checker.
     fn operation(&mut self, live: u32) -> Operation {
         let move_to = |stage: &str| {
             Operation::Override(batch_operation::Override {
@@ -150,8 +154,8 @@ impl Simulation {
         }
     }
 
-    /// Starts a new coordinator if the current one's node has crashed or is paused. A paused coordinator later resumes, and
-    /// briefly runs concurrently with its successor.
+    /// Starts a new coordinator if the current one's node has crashed or is paused. A paused
+    /// coordinator later resumes, and briefly runs concurrently with its successor.
     fn keep_coordinator(&mut self, common: &Common) {
         let works = |id: NodeId| {
             let node = self.nodes.get(&id)?;
@@ -266,8 +270,8 @@ impl Cluster for Common {
         _: Duration,
     ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
         let group = GroupId(u64::from(request.shard) + 1);
-        // Never duplicate the request that pauses merges. A copy that arrived after the resume would block merges for most of the
-        // simulation.
+        // Never duplicate the request that pauses merges. A copy that arrived after the resume
+        // would block merges for most of the simulation.
         let may_repeat = !matches!(request.step, Some(Step::Pause(_)));
         let handle = move |shard: Arc<Shard>| {
             let request = request.clone();

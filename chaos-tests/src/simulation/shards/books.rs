@@ -1,5 +1,5 @@
-//! The checkers' input when simulating shards: the clients' calls, the final history and the endpoint's requests. Times are
-//! simulated microseconds, unless they come from an owner's clock.
+//! The checkers' input when simulating shards: the clients' calls, the final history and the
+//! endpoint's requests. Times are simulated microseconds, unless they come from an owner's clock.
 
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId};

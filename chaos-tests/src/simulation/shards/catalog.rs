@@ -1,5 +1,5 @@
-//! A simulated catalog without replication. Changes apply immediately, and `super::publishing` delivers them to the nodes
-//! later.
+//! A simulated catalog without replication. Changes apply immediately, and `super::publishing`
+//! delivers them to the nodes later.
 
 use super::{audiences, journey};
 use anyhow::Result;
@@ -11,8 +11,8 @@ use std::sync::Arc;
 pub struct Catalog(Mutex<(Arc<CatalogState>, Vec<Arc<View>>)>);
 
 impl Catalog {
-    /// Creates a catalog at position 1, with version 1 of the journey and optionally the audience workspace. Fails if a
-    /// definition does not compile.
+    /// Creates a catalog at position 1, with version 1 of the journey and optionally the audience
+    /// workspace. Fails if a definition does not compile.
     pub fn new(has_audiences: bool) -> Result<Catalog> {
         journey::check()?;
         let catalog = Catalog(Mutex::default());
@@ -45,8 +45,8 @@ impl Catalog {
         self.view(position).and_then(live).map_or(0, u64::from)
     }
 
-    /// Applies `edit`, which returns whether it changed anything. If it did, this advances the catalog's position and returns
-    /// `true`.
+    /// Applies `edit`, which returns whether it changed anything. If it did, this advances the
+    /// catalog's position and returns `true`.
     pub fn change(&self, edit: impl FnOnce(&mut CatalogState) -> bool) -> bool {
         let (state, views) = &mut *self.0.lock();
         let state = Arc::make_mut(state);

@@ -84,8 +84,8 @@ impl Simulation {
         })
     }
 
-    /// After the faults, every customer is sent resume commands so that no execution stays on hold. Half of the calls to this
-    /// function return the next such command, until none is left.
+    /// After the faults, every customer is sent resume commands so that no execution stays on hold.
+    /// Half of the calls to this function return the next such command, until none is left.
     fn resumed(&mut self, books: &Books, all: u64) -> Option<Known> {
         if self.resumes == 0 || !self.operators.once_in(2) {
             return None;
@@ -106,8 +106,8 @@ impl Simulation {
         let books = common.books;
         let looks = self.dice.once_in(6);
         let repeats = self.dice.once_in(4);
-        // Half of the calls go to the newest customers, and a quarter to two permanently busy ones. After the faults, half of the
-        // customers are left idle.
+        // Half of the calls go to the newest customers, and a quarter to two permanently busy ones.
+        // After the faults, half of the customers are left idle.
         let calm = self.now >= self.plan.fault_phase * 1_000;
         let all = self.customers(self.now);
         let mut customer = match self.dice.below(4) {
@@ -208,7 +208,8 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
             again: receipt.duplicate,
         },
         Ok(Ok(Reply::NotOwner | Reply::Overloaded { .. })) => Answer::Refused,
-        // The command found no execution. The checkers treat that like a signal that matched no customer.
+        // The command found no execution. The checkers treat that like a signal that matched no
+        // customer.
         Ok(Ok(Reply::NotFound(_))) if known.operation.is_some() => Answer::NoCustomer,
         Ok(Ok(Reply::Refused(_))) if known.operation.is_some() => Answer::Refused,
         // Even an internal error may have had an effect.

@@ -1,5 +1,5 @@
-//! The simulated journey, with timers, conditions, actions and re-entry. Its versions differ in their timers, and the newest is
-//! live.
+//! The simulated journey, with timers, conditions, actions and re-entry. Its versions differ in
+//! their timers, and the newest is live.
 
 use super::merges;
 use anyhow::{Result, anyhow};
@@ -64,7 +64,8 @@ const AFTER: [(i64, i64); 4] = [(1, 3), (2, 2), (1, 1), (3, 2)];
 
 pub const VERSIONS: usize = AFTER.len();
 
-/// The duration of a version's timer, in microseconds. Returns `None` for other timers and unknown versions.
+/// The duration of a version's timer, in microseconds. Returns `None` for other timers and unknown
+/// versions.
 pub fn due_after(version: u32, place: &str) -> Option<i64> {
     let (open, called) = AFTER.get((version as usize).checked_sub(1)?)?;
     match place {

@@ -1,8 +1,10 @@
-//! The merge workload: clients that link, merge and unlink customers in a separate workspace. They use the engine's real router
-//! over a simulated network ([`exchange`]), and [`crate::invariants::simulation::merges`] checks the result.
+//! The merge workload: clients that link, merge and unlink customers in a separate workspace. They
+//! use the engine's real router over a simulated network ([`exchange`]), and
+//! [`crate::invariants::simulation::merges`] checks the result.
 //!
-//! Each request picks its identifiers from one small pool, called a *family*. That makes concurrent, chained and opposite merges
-//! common. Some signals also carry a new identifier, which the router reserves for their customer ([`claims`]).
+//! Each request picks its identifiers from one small pool, called a *family*. That makes
+//! concurrent, chained and opposite merges common. Some signals also carry a new identifier, which
+//! the router reserves for their customer ([`claims`]).
 
 pub mod claims;
 pub mod exchange;
@@ -33,7 +35,8 @@ use tokio::time::Instant;
 
 /// The workspace that links identifiers.
 pub const WORKSPACE: &str = "linked";
-/// The names of the linked identifiers in order of priority, each with its number of values per family (pool of identifiers).
+/// The names of the linked identifiers in order of priority, each with its number of values per
+/// family (pool of identifiers).
 pub const NAMES: [(&str, u64); 3] = [("crm", 2), ("email", 2), ("visitor", 3)];
 /// The timeout of a request.
 const DEADLINE: Duration = Duration::from_secs(3);
@@ -47,8 +50,8 @@ fn settings() -> Settings {
     }
 }
 
-/// Whether identifiers in this pool may be unlinked. A signal that is resent after an unlink may be processed twice, so two pools
-/// in three have no unlinks and can be checked for duplicates.
+/// Whether identifiers in this pool may be unlinked. A signal that is resent after an unlink may be
+/// processed twice, so two pools in three have no unlinks and can be checked for duplicates.
 fn has_unlinks(family: u64) -> bool {
     family % 3 == 2
 }
@@ -61,7 +64,8 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the
+    /// simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(29)),
@@ -104,7 +108,8 @@ impl Clients {
             ..v1::Signal::default()
         };
         if self.dice.once_in(4) {
-            // Add a new visitor ID. Up to four consecutive signals get the same one, so that two customers may compete for it.
+            // Add a new visitor ID. Up to four consecutive signals get the same one, so that two
+            // customers may compete for it.
             let name = NAMES[2].0.to_owned();
             let value = format!("f{family}-new-{}", sent / 4);
             signal.identifiers.retain(|other| other.name != name);
@@ -200,7 +205,8 @@ impl Simulation {
             .collect()
     }
 
-    /// Returns the violations of the merge and batch invariants. Call this only after all merges and batches have finished.
+    /// Returns the violations of the merge and batch invariants. Call this only after all merges
+    /// and batches have finished.
     pub(in crate::simulation) fn judge_merges(&mut self) -> Vec<String> {
         let Some(common) = self.common.as_ref().filter(|_| self.plan.merges > 0) else {
             return Vec::new();
@@ -252,7 +258,8 @@ async fn send(records: Crashing, signal: v1::Signal) {
     }
 }
 
-/// Captures each shard's linked records in turn, as a backup does, and checks that they are consistent about every merge.
+/// Captures each shard's linked records in turn, as a backup does, and checks that they are
+/// consistent about every merge.
 async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
     let groups = (1..=shards).map(GroupId);
     let pauses = !bugs::has(Bug::BackupWithoutPause);

@@ -1,5 +1,6 @@
-//! Publishes versions of the journey, and delivers them to each node after a random delay. An owner must notice for itself that
-//! its catalog is older than one that its shard has used. The catalog's real replication is not simulated.
+//! Publishes versions of the journey, and delivers them to each node after a random delay. An owner
+//! must notice for itself that its catalog is older than one that its shard has used. The catalog's
+//! real replication is not simulated.
 
 use super::journey::{self, VERSIONS};
 use crate::simulation::{STEP, Simulation};
@@ -8,8 +9,8 @@ use sojourn_cluster::sim::Dice;
 
 /// The maximum delay before a node receives a version, in microseconds.
 const ARRIVES: u64 = 3_000_000;
-/// The usual maximum delay for other catalog changes, in microseconds. It is short because a batch needs several consecutive
-/// changes to finish.
+/// The usual maximum delay for other catalog changes, in microseconds. It is short because a batch
+/// needs several consecutive changes to finish.
 const ARRIVES_SOON: u64 = 60_000;
 
 /// The published versions and their pending deliveries.
@@ -57,8 +58,9 @@ impl Simulation {
         }
     }
 
-    /// Schedules the latest catalog's delivery to a node. A restarted node has only the first version until then, which is
-    /// harsher than reality, where it recovers most of the catalog from disk.
+    /// Schedules the latest catalog's delivery to a node. A restarted node has only the first
+    /// version until then, which is harsher than reality, where it recovers most of the catalog
+    /// from disk.
     pub(in crate::simulation) fn announce(&mut self, node: NodeId) {
         self.announce_within(node, ARRIVES);
     }

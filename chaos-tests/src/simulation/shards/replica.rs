@@ -1,4 +1,5 @@
-//! Runs shards on a simulated node as a real node does, with a shared history store, actor supervisor and slightly skewed clock.
+//! Runs shards on a simulated node as a real node does, with a shared history store, actor
+//! supervisor and slightly skewed clock.
 
 use super::audiences::places::Places;
 use super::books::{Books, Customer, Event, Line, ObservedEvent};
@@ -174,8 +175,8 @@ impl NodeShards {
             catalog: self.catalog.subscribe(),
             runner: Arc::new(outside),
             supervisor: self.root.clone(),
-            // Even-numbered nodes keep only two customers active per shard. They passivate constantly, which exercises reloading
-            // customers and reusing actors during faults.
+            // Even-numbered nodes keep only two customers active per shard. They passivate
+            // constantly, which exercises reloading customers and reusing actors during faults.
             awake: if machine.interceptor.node.is_multiple_of(2) { 2 } else { 1_000 },
             may_own: self.may_own.clone(),
             level: ClusterLevel::fixed(NEWEST_LEVEL),
@@ -291,8 +292,8 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::Resumed { .. } => ObservedEvent::Resumed,
             EventKind::SignalWaits(_) => ObservedEvent::Waits,
             EventKind::SignalTaken => ObservedEvent::Taken,
-            // The engine writes this internal fact when it queues a signal during a hold. It does not mean that the signal was
-            // processed.
+            // The engine writes this internal fact when it queues a signal during a hold. It does
+            // not mean that the signal was processed.
             EventKind::Fact { path, .. } if NoteKey::of(path) == Some(NoteKey::Untimed) => {
                 ObservedEvent::Other
             }

@@ -41,7 +41,8 @@ async fn rows(client: &Client, workspace: &str, operation: &str) -> Result<Vec<A
     read(client, request).await
 }
 
-/// Performs two audited operations for each of `count` new customers: one that a shard records, and one that the catalog records.
+/// Performs two audited operations for each of `count` new customers: one that a shard records, and
+/// one that the catalog records.
 async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
     for number in 0..count {
         let name = format!("{name}{number}");
@@ -106,8 +107,8 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     operate(&copy.client()?, "third", 2).await?;
     let before = operated(&copy.client()?).await?;
 
-    // A restored cluster has no log entries from before the backup, so the new node must get the older audit rows through
-    // snapshots.
+    // A restored cluster has no log entries from before the backup, so the new node must get the
+    // older audit rows through snapshots.
     let mut cluster = Cluster::grow(copy, 2, Setup::default()).await?;
     ensure!(cluster.verify().await?.equal);
     cluster.drain(0).await?;
@@ -121,7 +122,8 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     export_verifies(cluster.node(1)).await.map(drop)
 }
 
-/// Recomputes an export's trailer (row count and checksum) after an edit, as a careful forger would.
+/// Recomputes an export's trailer (row count and checksum) after an edit, as a careful forger
+/// would.
 fn resealed(mut lines: Vec<String>) -> Vec<String> {
     lines.pop();
     let sha256 = Sha256::digest(lines.join("\n") + "\n");
@@ -172,8 +174,8 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
         says(&verify(lines, 1, &[]).await?, problem)?;
     }
 
-    // A single workspace's export has legitimate gaps in its hash chains. If a row is removed and the trailer is recomputed, only
-    // an online check against the cluster can detect it.
+    // A single workspace's export has legitimate gaps in its hash chains. If a row is removed and
+    // the trailer is recomputed, only an online check against the cluster can detect it.
     cli.ends(0, &["audit", "export", "-o", &file]).await?;
     let own = lines_of(&file)?;
     let shortened = without(own.clone(), view(&own)?);
@@ -284,8 +286,8 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
             && find("Audit.List", "ok")?.principal == hold.principal
     );
 
-    // The use of a revoked token is recorded in the cluster-wide trail. The node buffers that row, and must flush it when it
-    // stops.
+    // The use of a revoked token is recorded in the cluster-wide trail. The node buffers that row,
+    // and must flush it when it stops.
     let id = &viewer[..16];
     run(&admin, 0, &format!("token revoke {id}")).await?;
     run(&viewer, 1, "view list").await?;

@@ -69,7 +69,8 @@ async fn no_call_fails_while_a_token_file_is_rotated() -> Result<()> {
     };
     tokio::try_join!(calling, rotating)?;
 
-    // If the token is revoked and not replaced, the client fails immediately instead of retrying until its deadline.
+    // If the token is revoked and not replaced, the client fails immediately instead of retrying
+    // until its deadline.
     revoke(&server, &token).await?;
     let error = client.journeys().await.err().context("it was admitted")?;
     assert!(error.is_unauthenticated() && !error.is_unknown(), "{error}");

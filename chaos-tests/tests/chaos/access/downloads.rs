@@ -1,4 +1,5 @@
-//! Downloads of customer lists are audited, and a workspace can restrict them to `customers.download`.
+//! Downloads of customer lists are audited, and a workspace can restrict them to
+//! `customers.download`.
 
 use crate::customers::merges::signal;
 use crate::support::guarded::Guarded;
@@ -10,7 +11,8 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::ListSuppressionsRequest;
 use sojourn_client::{Client, Error};
 
-/// Pages through the suppression list without announcing a download, and returns the number of entries.
+/// Pages through the suppression list without announcing a download, and returns the number of
+/// entries.
 async fn page_through(client: &Client) -> Result<usize, Error> {
     let mut count = 0;
     let mut page_token = String::new();

@@ -1,4 +1,5 @@
-//! The rules for listening beyond loopback, tested in a network namespace that has an address of its own.
+//! The rules for listening beyond loopback, tested in a network namespace that has an address of
+//! its own.
 
 use crate::access::tls::JOURNEY;
 use crate::support::certificates::{Authority, exits, text, works};

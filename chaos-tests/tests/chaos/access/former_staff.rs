@@ -1,4 +1,5 @@
-//! A team member who is disabled or removed receives nothing more, and actions addressed to them raise an incident.
+//! A team member who is disabled or removed receives nothing more, and actions addressed to them
+//! raise an incident.
 
 use crate::access::offboarding::command;
 use crate::access::people::{WAIT, accept, invitation};
@@ -85,7 +86,8 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     let deleted = lead("deleted", false).await?;
     says(&format!("{:?}", deleted.incident), "no longer a member")?;
 
-    // Ada's existing task stays open, and retrying the failed task opens it, so both can be reassigned.
+    // Ada's existing task stays open, and retrying the failed task opens it, so both can be
+    // reassigned.
     send(
         &admin,
         signal("lead.created", &customer("member"), "again").attributes(&json!({ "size": 1 }))?,

@@ -1,4 +1,5 @@
-//! Access control over a cluster's life: turning it on, revoking across nodes, outages, backups and upgrades.
+//! Access control over a cluster's life: turning it on, revoking across nodes, outages, backups and
+//! upgrades.
 
 use crate::support::guarded::{Guarded, connect, ends, new_token};
 use crate::support::load::{all_there_once, load, more, there_once};
@@ -59,7 +60,8 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
 
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
     let sender = new_token(&open, "shop", "sender").await?;
-    // Even before access control is enabled, a request that carries a token is limited to that token's permissions.
+    // Even before access control is enabled, a request that carries a token is limited to that
+    // token's permissions.
     says(&ends(&cli, &sender, 1, &["journey", "list"]).await?, "journeys.read")?;
     let unknown = cli.ends(0, &["token", "new", "--offline"]).await?;
     says(&ends(&cli, unknown.trim(), 1, &["journey", "list"]).await?, "revoked")?;
@@ -149,7 +151,8 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     let mut workers = Vec::new();
     for place in 0..3 {
         let node = guarded.cluster.node(place);
-        // The account's name is added to the actor exactly once, even if the request is forwarded to another node.
+        // The account's name is added to the actor exactly once, even if the request is forwarded
+        // to another node.
         let name = format!("via-{place}");
         let view = connect(&node.url(), &new)?.put_view(&name, "/paths", 0, "ann").await?;
         ensure!(view.view.is_some_and(|view| view.actor == "shop for ann"));

@@ -103,7 +103,8 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
     assert_eq!(cause(ada.disable_one_time_codes(PASSWORD, &recovery[0]).await), "codes_required");
     assert_eq!(cause(ada.reset_one_time_codes("*", ADA).await), "own_account");
 
-    // Knowing the password does not allow replacing the key, and does not reset the count of wrong codes.
+    // Knowing the password does not allow replacing the key, and does not reset the count of wrong
+    // codes.
     let key = visitor.generate_authenticator_key(ADA).await?.key;
     let setting_up =
         LoginRequest { authenticator_key: key.clone(), ..with_code(PASSWORD, &app_code(&key, 1)?) };

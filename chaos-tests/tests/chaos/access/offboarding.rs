@@ -62,7 +62,8 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     let hers = ada.invite(invitation("default", "eve@example.com", "admin")).await?;
     let other = admin.invite(invitation("default", "bo@example.com", "admin")).await?;
 
-    // Once Ada is demoted, the admin invitation that she issued must stop working, or she could use it to regain access.
+    // Once Ada is demoted, the admin invitation that she issued must stop working, or she could use
+    // it to regain access.
     admin.grant_person("default", ADA, "standard").await?;
     assert!(accept(&guarded, &hers.link).await.is_err());
     admin.grant_person("default", ADA, "admin").await?;
@@ -111,7 +112,8 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     assert!(trail(&guarded, "--actor deploy").await?.contains("Access.CreateToken"));
     assert!(trail(&guarded, "--object ada@example.com").await?.contains("People.Remove"));
 
-    // The console calls `WhoAmI` before it shows the login page, so that refusal must not clutter the audit trail.
+    // The console calls `WhoAmI` before it shows the login page, so that refusal must not clutter
+    // the audit trail.
     let visitor = sojourn_client::Client::builder(guarded.server().url());
     let asked = visitor.no_token().connect_lazy()?.who_am_i().await;
     assert_eq!(cause(asked), "no_credentials");
@@ -145,7 +147,8 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
     assert_eq!(cause(neighbour.person("other", ADA).await), "no_person");
     assert_eq!(cause(neighbour.disable_person("other", ADA, false).await), "no_person");
 
-    // While the invitation is pending, the administrator of Ada's original workspace can still manage her account.
+    // While the invitation is pending, the administrator of Ada's original workspace can still
+    // manage her account.
     let login = async || {
         anonymous(&guarded)?.login(credentials(ADA, PASSWORD)).await.map_err(anyhow::Error::from)
     };

@@ -1,4 +1,5 @@
-//! People: invitations, passwords, sessions, and the limits on what administrators may do to each other.
+//! People: invitations, passwords, sessions, and the limits on what administrators may do to each
+//! other.
 
 use crate::support::guarded::{self, Guarded};
 use anyhow::{Context, Result, ensure};
@@ -160,7 +161,8 @@ async fn the_first_administrator_invites_a_colleague_on_the_command_line() -> Re
     terminal(server, &ada, "", 1, "view list").await?;
 
     guarded.ends(&guarded.root, 0, &["account", "delete", "root", "--cluster"]).await?;
-    // An invited super administrator does not count until they accept, so Kim is still the last one.
+    // An invited super administrator does not count until they accept, so Kim is still the last
+    // one.
     terminal(server, &kim, "", 0, "user invite lee@example.com --profile super_admin").await?;
     for command in
         ["remove kim@example.com --cluster", "grant kim@example.com --cluster --profile admin"]
@@ -239,20 +241,22 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
     assert!(!admin.remove_person("default", "ada@example.com", false).await?.account_deleted);
     assert_eq!(ada.current_person().await?.grants.len(), 1);
 
-    // Bob has a pending invitation to another workspace. A second invitation link would let this administrator claim his account
-    // and enter that workspace.
+    // Bob has a pending invitation to another workspace. A second invitation link would let this
+    // administrator claim his account and enter that workspace.
     let pending = neighbour.invite(invitation("other", "bob@example.com", "admin")).await?;
     assert_eq!(
         cause(admin.invite(invitation("default", "bob@example.com", "standard")).await),
         "escalation"
     );
-    // The other workspace's administrator may have kept Bob's invitation link, so a new grant must invalidate it.
+    // The other workspace's administrator may have kept Bob's invitation link, so a new grant must
+    // invalidate it.
     let replaced = root.grant_person("*", "bob@example.com", "super_admin").await?;
     assert!(accept(&guarded, &pending.link).await.is_err());
     let bob = guarded.client(&accept(&guarded, &replaced.link).await?)?;
     assert_eq!(cause(admin.reset_password("default", "bob@example.com", true).await), "escalation");
 
-    // That administrator could also register an account under someone else's address. It must not gain access to this workspace.
+    // That administrator could also register an account under someone else's address. It must not
+    // gain access to this workspace.
     let squatted = neighbour.invite(invitation("other", "ceo@example.com", "standard")).await?;
     accept(&guarded, &squatted.link).await?;
     let refused = admin.invite(invitation("default", "ceo@example.com", "admin")).await;

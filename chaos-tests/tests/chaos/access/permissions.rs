@@ -1,4 +1,5 @@
-//! Calls every RPC and route without credentials, without its permission, from another workspace, and correctly.
+//! Calls every RPC and route without credentials, without its permission, from another workspace,
+//! and correctly.
 
 use crate::support::guarded::{Guarded, http};
 use crate::support::says;
@@ -29,7 +30,8 @@ static REGISTRATIONS: LazyLock<String> = LazyLock::new(|| {
         .collect()
 });
 
-/// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is repeated here.
+/// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is
+/// repeated here.
 const PUBLIC: &[&str] = &[
     "People/GetLoginOptions",
     "People/Login",
@@ -58,7 +60,8 @@ impl Rpc {
     }
 }
 
-/// Parses each RPC's access rule from the registrations, keyed by lower-case service name and method name.
+/// Parses each RPC's access rule from the registrations, keyed by lower-case service name and
+/// method name.
 fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
     let mut service = "";
     let mut rules = HashMap::new();
@@ -250,8 +253,8 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     let admin = guarded.admin()?;
     ensure!(admin.remove_suppression(remove[2], None, "test").await? == 1);
 
-    // A bounce also blocks `required` messages, so importing one needs permission to manage suppressions. Otherwise, it counts as
-    // an unsubscribe.
+    // A bounce also blocks `required` messages, so importing one needs permission to manage
+    // suppressions. Otherwise, it counts as an unsubscribe.
     let file = guarded.server().scratch().join("orders.csv");
     std::fs::write(&file, "email,email_bounced\nann@example.org,true\n")?;
     let import = format!(

@@ -1,4 +1,5 @@
-//! Client addresses behind `listen.trusted_proxies`. The console's tests run the manual's nginx and Caddy configurations.
+//! Client addresses behind `listen.trusted_proxies`. The console's tests run the manual's nginx and
+//! Caddy configurations.
 
 use crate::support::guarded::Guarded;
 use anyhow::{Context, Result};
@@ -12,7 +13,8 @@ use tokio::net::TcpSocket;
 const PROXY: &str = "127.0.0.1";
 const STRANGER: &str = "127.0.7.2";
 
-/// Sends a JSON call from a loopback address, with an `X-Forwarded-For` header. Returns the response's status.
+/// Sends a JSON call from a loopback address, with an `X-Forwarded-For` header. Returns the
+/// response's status.
 async fn call(
     server: &Server,
     (from, forwarded_for): (&str, &str),
@@ -79,7 +81,8 @@ async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_
     let expected = [STRANGER, "203.0.113.1", "203.0.113.2", "203.0.113.3"];
     assert_eq!(addresses, BTreeSet::from(expected));
 
-    // Login attempts are counted on arrival, so a burst of eight exceeds the limit of five however slow the machine is.
+    // Login attempts are counted on arrival, so a burst of eight exceeds the limit of five however
+    // slow the machine is.
     let guess = async |at: usize, route: (&str, &str)| {
         let body = json!({ "email": "ada@example.com", "password": "not the password" });
         call(nodes[at % 2], route, ("people/login", ""), body).await

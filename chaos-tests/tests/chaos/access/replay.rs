@@ -1,4 +1,5 @@
-//! A node that is still replaying the catalog must not check requests against an outdated access state.
+//! A node that is still replaying the catalog must not check requests against an outdated access
+//! state.
 
 use crate::support::guarded::{http, new_token};
 use anyhow::{Context, Result, ensure};
@@ -39,8 +40,8 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
     open.enable_access(false, "test").await?;
 
     let mut joined = Vec::new();
-    // Also test with `access.enabled` set. A joining node that acted on the catalog's early state would try to enable access
-    // control itself, and exit.
+    // Also test with `access.enabled` set. A joining node that acted on the catalog's early state
+    // would try to enable access control itself, and exit.
     for enabled in ["false", "true"] {
         let mut node = Server::new(joining(&founder).env("SOJOURN_ACCESS__ENABLED", enabled))?;
         node.launch()?;
@@ -73,8 +74,8 @@ async fn crash_as_access_is_enabled() -> Result<()> {
         Ok(report.filter(|report| report.obstacles.is_empty()))
     })
     .await?;
-    // The follower applies the change shortly before its log records the commit. The kill must fall between the two, so watch for
-    // the marker file instead of awaiting the request.
+    // The follower applies the change shortly before its log records the commit. The kill must fall
+    // between the two, so watch for the marker file instead of awaiting the request.
     let enabling = tokio::spawn(async move { open.enable_access(false, "test").await });
     let marker = follower.data().join("rules");
     let guarded = async {

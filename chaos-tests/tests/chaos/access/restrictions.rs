@@ -1,4 +1,5 @@
-//! A workspace's allowed senders and destinations. Every destination here is a loopback mock that the test starts.
+//! A workspace's allowed senders and destinations. Every destination here is a loopback mock that
+//! the test starts.
 
 use crate::support::guarded::Guarded;
 use crate::support::mailing::Shop;

@@ -21,7 +21,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// A journey with every kind of action. It ends once the call has finished and its own signal has arrived.
+/// A journey with every kind of action. It ends once the call has finished and its own signal has
+/// arrived.
 const EVERYTHING: &str = r#"
 journey: everything
 entry: [{ on: shop.ordered }]
@@ -138,7 +139,8 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     let test = sandbox.send_test_email(preview, "staff@example.org").await?;
     ensure!(!test.inbox_id.is_empty(), "{test:?}");
 
-    // Kill an owner while actions are pending. The next owner must keep them inside the sandbox too.
+    // Kill an owner while actions are pending. The next owner must keep them inside the sandbox
+    // too.
     let names: Vec<String> = (0..30).map(|n| format!("c{n}")).collect();
     futures::future::try_join_all(names.iter().map(|name| order(&sandbox, name))).await?;
     cluster.kill(cluster.busiest().await?)?;
@@ -149,7 +151,8 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     ensure!(endpoint.got().is_empty(), "{:?}", endpoint.got());
     ensure!(leaked_calls.load(Ordering::Relaxed) == 0);
 
-    // As a control, check that the same journey reaches the relay, the endpoint and the worker outside the sandbox.
+    // As a control, check that the same journey reaches the relay, the endpoint and the worker
+    // outside the sandbox.
     order(&real, "bo").await?;
     eventually("the real actions arrive", || {
         relay.got().len() == 1

@@ -1,4 +1,5 @@
-//! Stored secrets: using them, losing and rotating their key, restoring them, and keeping them from being read back.
+//! Stored secrets: using them, losing and rotating their key, restoring them, and keeping them from
+//! being read back.
 
 use crate::support::disk_search::search;
 use crate::support::guarded::Guarded;

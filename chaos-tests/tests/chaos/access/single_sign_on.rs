@@ -1,4 +1,5 @@
-//! Logins through npm's `oidc-provider`. Each begins on one node and finishes on another, as behind a load balancer.
+//! Logins through npm's `oidc-provider`. Each begins on one node and finishes on another, as behind
+//! a load balancer.
 
 use crate::access::people::{code, invitation, service};
 use crate::support::guarded::Guarded;
@@ -33,7 +34,8 @@ impl Provider {
             .arg(REDIRECT_URL)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            // Node would make a shared stderr non-blocking, and the test harness then fails to print a long report.
+            // Node would make a shared stderr non-blocking, and the test harness then fails to
+            // print a long report.
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()?;
@@ -44,7 +46,8 @@ impl Provider {
         Ok(Some(Provider { issuer, _process: process }))
     }
 
-    /// Logs in at the provider with these claims, and returns what the browser would then send to Sojourn.
+    /// Logs in at the provider with these claims, and returns what the browser would then send to
+    /// Sojourn.
     async fn authorize(&self, guarded: &Guarded, claims: Value) -> Result<FinishLoginRequest> {
         http::post(&format!("{}/test/account", self.issuer), &[], &claims.to_string()).await?;
         let begin = BeginLoginRequest { provider: "corp".to_owned() };
@@ -153,7 +156,8 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
     assert_refused(provider.login(&guarded, ada("lovelace@example.com", &[])).await, "no access");
     assert!(session.current_person().await.is_err());
 
-    // An invitation can grant `super_admin`, which the provider's group rules cannot. Later logins must keep that grant.
+    // An invitation can grant `super_admin`, which the provider's group rules cannot. Later logins
+    // must keep that grant.
     let invited = root.invite(invitation("*", "kim@example.com", "super_admin")).await?;
     let kim = json!({ "sub": "u3", "email": "kim@example.com" });
     let request = provider.authorize(&guarded, kim.clone()).await?;

@@ -133,7 +133,8 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
         for place in 0..2 {
             cluster.stop(place).await?;
             cluster.again(place).await?;
-            // A two-node cluster needs both nodes for a majority, so this signal proves that they can communicate.
+            // A two-node cluster needs both nodes for a majority, so this signal proves that they
+            // can communicate.
             let name = format!("{peer_plain}-{place}");
             send(&plain, signal("web.signup", &customer(&name), &name)).await?;
             // Only the first node to switch has a peer without TLS.
@@ -163,8 +164,8 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     Ok(())
 }
 
-/// A worker passes the idempotency key to its program in `SOJOURN_KEY`. If that program runs `sojourn`, the CLI must not mistake
-/// the variable for the path of a TLS key.
+/// A worker passes the idempotency key to its program in `SOJOURN_KEY`. If that program runs
+/// `sojourn`, the CLI must not mistake the variable for the path of a TLS key.
 async fn commands_work_inside_a_worker(
     server: &Server,
     ca: &Authority,

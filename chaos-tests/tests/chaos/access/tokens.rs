@@ -29,8 +29,9 @@ async fn rejection(client: &Client, signal: Signal) -> Result<Error> {
     }
 }
 
-/// Sends a signal with a token that has just become invalid, and returns the error. The server closes the token's stream, so the
-/// client may report an unknown outcome. The caller must therefore check that the signal was not accepted.
+/// Sends a signal with a token that has just become invalid, and returns the error. The server
+/// closes the token's stream, so the client may report an unknown outcome. The caller must
+/// therefore check that the signal was not accepted.
 async fn lockout(client: &Client, signal: Signal) -> Result<Error> {
     match client.send(signal).await {
         Err(error) | Ok(Outcome::Refused(error) | Outcome::Unknown(error)) => Ok(error),

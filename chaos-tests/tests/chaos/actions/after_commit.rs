@@ -1,4 +1,5 @@
-//! Actions are not repeated after a customer re-enters, and an unresponsive endpoint does not block other work.
+//! Actions are not repeated after a customer re-enters, and an unresponsive endpoint does not block
+//! other work.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
@@ -43,7 +44,8 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     let client = server.client()?;
     endpoint(&client, "parting", hook.url(), 300).await?;
     publish(&client, GOODBYE).await?;
-    // Fail the first two attempts, so that the customer re-enters while the webhook is still pending.
+    // Fail the first two attempts, so that the customer re-enters while the webhook is still
+    // pending.
     hook.answer_next(&[500, 500]);
     let who = customer("zoë");
     send(&client, signal("g.start", &who, "1")).await?;
@@ -54,7 +56,8 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
         Ok(hook.got().iter().any(|g| g.answered == 200).then_some(()))
     })
     .await?;
-    // Wait for the second execution's webhook. Any wrongly repeated delivery of the first would have arrived by then.
+    // Wait for the second execution's webhook. Any wrongly repeated delivery of the first would
+    // have arrived by then.
     send(&client, signal("g.leave", &who, "4")).await?;
     until("the second run's is too", Duration::from_secs(20), async || {
         Ok((hook.got().iter().filter(|g| g.answered == 200).count() >= 2).then_some(()))

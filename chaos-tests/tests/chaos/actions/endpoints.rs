@@ -56,7 +56,8 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let (mut server, hook, client) = begun(setup, one_at_a_time).await?;
     let names: Vec<String> = (0..80).map(|n| format!("c{n}")).collect();
-    // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too slowly for that.
+    // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too
+    // slowly for that.
     client.pause_sending(SendingScope::Workspace, "backlog", "ann").await?;
     for name in &names {
         send(&client, signal("p.start", &customer(name), "1")).await?;
@@ -70,8 +71,8 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let sent: Vec<&str> = names.iter().map(String::as_str).take(order.len()).collect();
     ensure!(order == sent, "they arrived as {order:?}");
-    // The limiter allows a burst of one second's requests, and then the steady rate. The slack allows for a delayed first
-    // request.
+    // The limiter allows a burst of one second's requests, and then the steady rate. The slack
+    // allows for a delayed first request.
     let slack = 0.2;
     for (n, one) in got.iter().enumerate().skip(rate as usize) {
         let seconds = (one.at - got[0].at) as f64 / 1e6;
@@ -193,7 +194,8 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     ensure!(closed.breaker() == Breaker::Closed, "{closed:?}");
     ensure!(closed.failures == 0 && closed.error.is_empty());
     ensure!(closed.done == names.len() as u64, "{closed:?}");
-    // The timelines must count only requests that were sent. Waiting for the breaker is not an attempt.
+    // The timelines must count only requests that were sent. Waiting for the breaker is not an
+    // attempt.
     let mut attempted = 0;
     for name in &names {
         let who = customer(name);
@@ -338,7 +340,8 @@ async fn without_ca_certificates_only_https_fails_and_says_so_until_there_are_so
     ensure!(without.contains("has none"), "{without}");
     ensure!(without.contains("No CA certificates"), "{without}");
 
-    // Any CA certificate will do, because the receiver does not speak TLS. Only the error message should change.
+    // Any CA certificate will do, because the receiver does not speak TLS. Only the error message
+    // should change.
     let installed = rcgen::generate_simple_self_signed(["ca".to_owned()])?;
     std::fs::write(&path, installed.cert.pem())?;
     let with = error("installed").await?;

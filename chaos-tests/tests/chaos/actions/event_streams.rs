@@ -177,7 +177,8 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(request.header("webhook-signature") == format!("v1,{signature}"));
     run(cli, 0, "stream delete ends").await?;
 
-    // While the stream is paused, one execution is held and resumed, another is migrated, and a third customer is erased.
+    // While the stream is paused, one execution is held and resumed, another is migrated, and a
+    // third customer is erased.
     run(cli, 0, "stream pause all").await?;
     let paused_at = now();
     order(client, "held", &["placed"]).await?;
@@ -199,7 +200,8 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     status(client, "all", |info| info.lag_ms > lag_ms + 1_200).await?;
     ensure!(sink.all("all").len() == 4);
 
-    // The endpoint's error response echoes the events. That customer data must not be stored in the stream's last error.
+    // The endpoint's error response echoes the events. That customer data must not be stored in the
+    // stream's last error.
     sink.set_down(true);
     run(cli, 0, "sending resume").await?;
     let info = status(client, "all", |i| i.state() == EventStreamState::Failing).await?;

@@ -1,4 +1,5 @@
-//! Failed actions survive a crash, and can be retried or skipped manually, even after their execution has ended.
+//! Failed actions survive a crash, and can be retried or skipped manually, even after their
+//! execution has ended.
 
 use crate::support::{customer, execution, happened, json, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -26,7 +27,8 @@ stages:
     end: skipped
 "#;
 
-/// A journey whose end stage sends a webhook, which can therefore fail after the execution has ended.
+/// A journey whose end stage sends a webhook, which can therefore fail after the execution has
+/// ended.
 const GOODBYE: &str = r#"
 journey: goodbye
 entry: [{ on: g.start }]
@@ -147,7 +149,8 @@ async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> 
     ensure!(mine.iter().all(|g| g.key == mine[0].key), "{mine:?}");
     commit_then_act(&client, &who, "score", &got).await?;
 
-    // A retry can request a new idempotency key, for receivers that would ignore the old one. The new key must survive a crash.
+    // A retry can request a new idempotency key, for receivers that would ignore the old one. The
+    // new key must survive a crash.
     let there = latest(&other, "score");
     hook.answer_next(&[500]);
     client.retry_action(&there, others, true, &command("third")).await?;

@@ -1,4 +1,5 @@
-//! Integrations: every operation of every preset against a mock, custom presets, and the onboarding example.
+//! Integrations: every operation of every preset against a mock, custom presets, and the onboarding
+//! example.
 
 use crate::support::guarded::Guarded;
 use crate::support::mock_api::{Bench, Files, MockApi};
@@ -12,7 +13,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// For each preset: its flags, the headers of its requests, a refusal, and a call of each operation.
+/// For each preset: its flags, the headers of its requests, a refusal, and a call of each
+/// operation.
 const CALLS: &str = include_str!("preset_calls.yaml");
 
 fn text(value: &Value) -> &str {

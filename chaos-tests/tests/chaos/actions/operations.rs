@@ -58,7 +58,8 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
         says(&bench.timeline(who).await?, explanation)?;
     }
 
-    // `endpoint put` without `--file`, as older scripts call it, must keep the endpoint's definition.
+    // `endpoint put` without `--file`, as older scripts call it, must keep the endpoint's
+    // definition.
     bench.run(0, &format!("endpoint put api --url {}/v3", api.url)).await?;
     ensure!(bench.call("score", "later").await?.stage == "expected");
     ensure!(api.requests("PUT /v3/records/later")[0].header("x-key") == "secret-token");
@@ -214,7 +215,8 @@ stages:
     enter: [{ update: { to: crm, record: lead, id: 7, fields: { status: second } } }]
     end: converted
 ";
-/// This journey's name sorts before `lead`, so its update comes last only if updates are ordered by time.
+/// This journey's name sorts before `lead`, so its update comes last only if updates are ordered by
+/// time.
 const CHURN: &str = "
 journey: churn
 entry: [{ on: lead.churned }]
@@ -297,7 +299,8 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
     put(&admin, 0, &api.url, &with("--credential token=own")).await?;
     put(&admin, 0, &other_api.url, "").await?;
 
-    // A workspace administrator may keep the secrets that the operator configured, but may not point them at another server.
+    // A workspace administrator may keep the secrets that the operator configured, but may not
+    // point them at another server.
     let operators = with("--credential-env token=CRM_KEY --secret-env CRM_KEY");
     put(&guarded.root, 0, &api.url, &operators).await?;
     put(&admin, 0, &format!("{}/v2", api.url), "--secret-env CRM_KEY --rate 5").await?;

@@ -1,4 +1,5 @@
-//! No webhook is lost when its receiver is down, busy, replaced or gone, and operators can see why it is waiting.
+//! No webhook is lost when its receiver is down, busy, replaced or gone, and operators can see why
+//! it is waiting.
 
 use crate::support::{customer, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};

@@ -68,8 +68,8 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
     let address = json!({ "email": "ann@example.org" });
     send(&client, signal("shop.offer", &ann, "1").attributes(&address)?).await?;
     eventually("the email is being sent", || relay.stalled() == 1).await?;
-    // Pause sending so that the next owner cannot resend the email. It can then be settled only by the result that the old owner
-    // forwards.
+    // Pause sending so that the next owner cannot resend the email. It can then be settled only by
+    // the result that the old owner forwards.
     client.pause_sending(SendingScope::Workspace, "test", "ann").await?;
 
     let owner = cluster.owners().await?[0].context("an owner")?;

@@ -11,7 +11,8 @@ use sojourn_chaos_tests::wait::until;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The second stage's transition has only a condition, so the next webhook is rendered without a triggering signal.
+/// The second stage's transition has only a condition, so the next webhook is rendered without a
+/// triggering signal.
 const TRACED: &str = r#"
 journey: traced
 entry: [{ on: lead.created }]

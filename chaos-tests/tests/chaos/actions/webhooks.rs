@@ -1,5 +1,5 @@
-//! Webhooks are signed and sent after the commit, in order, at least once and with a stable idempotency key. Failures are
-//! retried.
+//! Webhooks are signed and sent after the commit, in order, at least once and with a stable
+//! idempotency key. Failures are retried.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -81,8 +81,8 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
         .collect();
     ensure!(attempts.len() == 2, "two attempts failed: {attempts:?}");
     for (i, (attempt, at, next, error)) in attempts.iter().enumerate() {
-        // The backoff limit doubles with each attempt, up to the maximum. The actual delay is random, so only that limit is
-        // checked.
+        // The backoff limit doubles with each attempt, up to the maximum. The actual delay is
+        // random, so only that limit is checked.
         let most = (40i64 << i).min(200) * 1_000;
         ensure!(*attempt == i as u32 + 1 && *next <= at + most, "{attempts:?}");
         ensure!(got[i + 1].at >= *next, "attempt {} came before its time", i + 2);
@@ -103,7 +103,8 @@ stages:
     end: done
 "#;
 
-/// A failing webhook blocks only the later actions in its own list, not the next round of a `repeat` or the next visit.
+/// A failing webhook blocks only the later actions in its own list, not the next round of a
+/// `repeat` or the next visit.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;

@@ -1,4 +1,5 @@
-//! Tasks that people claim and complete, and calls that workers handle despite timeouts and crashes.
+//! Tasks that people claim and complete, and calls that workers handle despite timeouts and
+//! crashes.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -45,7 +46,8 @@ async fn ask(client: &Client, who: &str, amount: u64) -> Result<()> {
     Ok(())
 }
 
-/// Calls finish while the worker is requesting more. A call lost in that race would be redelivered only after its one-hour lease.
+/// Calls finish while the worker is requesting more. A call lost in that race would be redelivered
+/// only after its one-hour lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_worker_loses_no_calls() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
@@ -168,7 +170,8 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     ask(&client, "bob", 2).await?;
     let (say, mut heard) = worker(&server.url(), 1, 4_000).await?;
     let first = next_call(&mut heard).await?;
-    // The first worker is at capacity, so the second gets the other call. It also gets the first call once that lease expires.
+    // The first worker is at capacity, so the second gets the other call. It also gets the first
+    // call once that lease expires.
     let (other, mut others) = worker(&server.url(), 1, 60_000).await?;
     let second = next_call(&mut others).await?;
     ensure!(second.customer != first.customer, "two have one call");

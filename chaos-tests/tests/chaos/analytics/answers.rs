@@ -1,4 +1,5 @@
-//! Cards, Home, Records and experiments give the same answers, however and whenever the events arrived.
+//! Cards, Home, Records and experiments give the same answers, however and whenever the events
+//! arrived.
 
 use crate::customers::merges::{link_identifiers, signal};
 use crate::support::senders::{post, put_hook, upload};
@@ -85,7 +86,8 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
                 body[name] = json!(value);
             }
             post(&url, &[], &body).await?;
-            // An uploaded row has only one identifier, so events that link two are sent through the API.
+            // An uploaded row has only one identifier, so events that link two are sent through the
+            // API.
             if identifiers.contains(' ') {
                 send(&uploaded, one.clone()).await?;
             } else {
@@ -139,7 +141,8 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
     let client = server.client()?;
     link_identifiers(&client).await?;
     publish(&client, BROWSE).await?;
-    // Three weeks ago, Ann used two devices and bought, and Bob left. Her events are imported, and his are late.
+    // Three weeks ago, Ann used two devices and bought, and Bob left. Her events are imported, and
+    // his are late.
     let events = [
         ("visit", "crm=ann"),
         ("visit", "visitor=phone"),
@@ -255,7 +258,8 @@ stages:
   - { stage: b, transitions: [{ to: bought, on: paid }] }
   - { stage: bought, end: converted }";
     publish(&client, journey).await?;
-    // Only the first purchase precedes the split. The second comes from a sender that omits fractions of a second.
+    // Only the first purchase precedes the split. The second comes from a sender that omits
+    // fractions of a second.
     let split: i64 = 1_768_500_000_500;
     for later in [-259_200_000, -500, 0, 60_000] {
         for (kind, time) in [("visit", split), ("paid", split + later)] {

@@ -246,7 +246,8 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     delivered(&client, "sales", |one| one.sent || one.error.contains("451")).await?;
     eventually("Ann has the report", || !relay.got().is_empty()).await?;
 
-    // Bob's retry happens after the restart, which shows that the new owner has looked at the schedule.
+    // Bob's retry happens after the restart, which shows that the new owner has looked at the
+    // schedule.
     for place in 0..3 {
         cluster.kill(place)?;
     }
@@ -259,7 +260,8 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     }
     delivered(&client, "sales", |one| one.sent).await?;
 
-    // Moving the time to later today must not repeat the report. Another dashboard's report marks that time.
+    // Moving the time to later today must not repeat the report. Another dashboard's report marks
+    // that time.
     client.put_dashboard(EMPTY, None, "test").await?;
     let later = soon(&["ann@example.org", "bob@example.org"]);
     let is_same_day = later.at > schedule.at;
@@ -307,8 +309,8 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         ensure!(String::from_utf8_lossy(&sent.stderr).contains(missing));
     }
 
-    // A guest that an administrator added may stay, but a member who leaves gets no more reports, even if an
-    // administrator saves the schedule again.
+    // A guest that an administrator added may stay, but a member who leaves gets no more reports,
+    // even if an administrator saves the schedule again.
     let far = |to: &[&str]| DashboardSchedule {
         at: (Timestamp::now() + SignedDuration::from_hours(2)).strftime("%H:%M").to_string(),
         ..soon(to)

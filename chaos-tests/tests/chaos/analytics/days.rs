@@ -62,7 +62,8 @@ async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Resu
         ensure!(all.days[1].from == midnight + start * HOUR, "{zone}");
     }
 
-    // The second purchase is a duplicate. Erasing a customer ends their running execution, but does not reduce earlier counts.
+    // The second purchase is a duplicate. Erasing a customer ends their running execution, but does
+    // not reduce earlier counts.
     for (who, end) in [("a", "sale.won"), ("a", "sale.won"), ("b", "sale.lost")] {
         send(&client, signal(end, &customer(who), "2")).await?;
     }

@@ -1,4 +1,5 @@
-//! Event logs in the files that analysts have: their formats, their activity names, and importing them again.
+//! Event logs in the files that analysts have: their formats, their activity names, and importing
+//! them again.
 
 use crate::support::says;
 use crate::support::senders::{python, run_script};
@@ -64,7 +65,8 @@ async fn every_format_gives_the_same_events() -> Result<()> {
     Ok(())
 }
 
-/// Generates activity names in any script, including many that differ only in accents or punctuation.
+/// Generates activity names in any script, including many that differ only in accents or
+/// punctuation.
 fn activity() -> impl Strategy<Value = String> {
     let name = prop_oneof![
         "\\PC{1,12}",
@@ -105,7 +107,8 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
         match order {
             0 => {}
             1 => events.sort_by_key(|event| std::cmp::Reverse(event.2)),
-            // Split the log into two imports, so that an activity in the second may collide with a similar name from the first.
+            // Split the log into two imports, so that an activity in the second may collide with a
+            // similar name from the first.
             _ => {
                 events.iter_mut().enumerate().for_each(|(minute, event)| event.2 = minute);
                 let (first, second) = events.split_at(1 + cut.index(events.len() - 1));

@@ -1,4 +1,5 @@
-//! Path reports on an imported event log equal those computed directly from the file, including its original activity names.
+//! Path reports on an imported event log equal those computed directly from the file, including its
+//! original activity names.
 
 use crate::support::{customer, send, signal};
 use anyhow::{Result, ensure};
@@ -115,7 +116,8 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
     let dfg = run(&dfg).await?;
     ensure!(dfg.contains("\"Send bill\"") && !dfg.contains("Check"), "{dfg}");
 
-    // A title that a user has set overrides the file's name for the activity, even after another import.
+    // A title that a user has set overrides the file's name for the activity, even after another
+    // import.
     run(&["signal", "title", "put", "Take_Order", "Begin"]).await?;
     run(&import).await?;
     let activities = run(&["path", "report", "--report", "activities"]).await?;
@@ -149,7 +151,8 @@ fn log(sent: &[Sent]) -> Result<Log> {
     Ok(log.build())
 }
 
-/// Checks that the server's reports equal those computed directly from `sent`, both with and without variables.
+/// Checks that the server's reports equal those computed directly from `sent`, both with and
+/// without variables.
 async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Result<()> {
     const CONFIG: &str = r#"{
         "variables": { "group": "signal.data.group" },
@@ -187,7 +190,8 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
             let again = !sent.is_empty() && chance.random_bool(0.2);
             let number = if again { chance.random_range(0..sent.len()) } else { sent.len() };
             if !again {
-                // Use a narrow range of times, so that some events are out of order and some are simultaneous.
+                // Use a narrow range of times, so that some events are out of order and some are
+                // simultaneous.
                 let minute = chance.random_range(0..40);
                 sent.push(Sent {
                     who: format!("c{}", chance.random_range(0..6)),
@@ -223,7 +227,8 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
     server.set_env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1");
     server.crash().await?;
     sent.retain(|one| kept.contains(&one.who));
-    // The first reports still include everyone and fill the node's cache, which must then drop the expired customers.
+    // The first reports still include everyone and fill the node's cache, which must then drop the
+    // expired customers.
     until("the others are erased", WHOLE, async || Ok(as_a_fresh_scan(&client, &sent).await.ok()))
         .await?;
     for who in erased {

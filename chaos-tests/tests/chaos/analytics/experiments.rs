@@ -35,8 +35,8 @@ stages:
     )
 }
 
-/// The trial journey with experiment metrics. Only a metric uses `shop.paid`, and the `trial.started` signal that leads to the
-/// split must not count towards `Refunds`.
+/// The trial journey with experiment metrics. Only a metric uses `shop.paid`, and the
+/// `trial.started` signal that leads to the split must not count towards `Refunds`.
 fn measured(control: u32) -> String {
     let metrics = "      metrics:
         - { title: Revenue, on: shop.paid, sum: signal.data.amount, where: signal.data.currency == 'EUR', within: 14d }
@@ -106,8 +106,8 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     tell(&client, "order.paid", 1, &control[..10]).await?;
     tell(&client, "order.paid", 1, &discount[..90]).await?;
 
-    // The remaining executions are still active when the shares change. They count towards the period in which they were
-    // assigned.
+    // The remaining executions are still active when the shares change. They count towards the
+    // period in which they were assigned.
     publish(&client, &measured(10)).await?;
     cluster.kill(1)?;
     tell(&client, "order.paid", 2, &discount[90..100]).await?;
@@ -141,7 +141,8 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     let printed = cli.json(&command).await?;
     ensure!(printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100, "{printed}");
 
-    // These customers' executions have ended. A payment from before the split does not count, nor does one in dollars.
+    // These customers' executions have ended. A payment from before the split does not count, nor
+    // does one in dollars.
     for (name, amount, days_ago) in [
         (&control[0], json!(600), 0),
         (&control[0], json!("12.50"), 0),
@@ -224,14 +225,16 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let exported = cli.ends(0, &["customer", "export", &format!("id={id}")]).await?;
     says(&exported, r#""group":"control""#)?;
 
-    // An anonymous visitor's payments are stored because a metric uses them, and count once the visitor is identified. The
-    // metric's window starts at the earlier of the merged customer's two splits.
+    // An anonymous visitor's payments are stored because a metric uses them, and count once the
+    // visitor is identified. The metric's window starts at the earlier of the merged customer's two
+    // splits.
     let stranger = key("device", "tablet");
     pay(&client, &stranger, json!(40), 10).await?;
     pay(&client, &stranger, json!(7), 5).await?;
     let linking = signal("trial.left", &customer(&id), "5").customer("device", "tablet");
     send(&client, linking).await?;
-    // When the control group's share drops to 0, the customer is reassigned, but still counts in their original group and period.
+    // When the control group's share drops to 0, the customer is reassigned, but still counts in
+    // their original group and period.
     publish(&client, &measured(0)).await?;
     send(&client, signal("trial.started", &customer(&id), "6")).await?;
     ensure!(execution(&client, &customer(&id), "trial").await?.stage == "offered");

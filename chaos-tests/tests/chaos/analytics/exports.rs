@@ -150,7 +150,8 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
         says(&error, "is not a valid time; expected a date")?;
     }
 
-    // `--since 7d` resolves to a different time in each run, but repeating the command must not send the signals again.
+    // `--since 7d` resolves to a different time in each run, but repeating the command must not
+    // send the signals again.
     for _ in 0..2 {
         ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
     }

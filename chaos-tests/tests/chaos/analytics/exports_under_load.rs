@@ -1,4 +1,5 @@
-//! Exports lose and repeat nothing while customers move, merge and leave memory, and while exports and nodes are killed.
+//! Exports lose and repeat nothing while customers move, merge and leave memory, and while exports
+//! and nodes are killed.
 
 use crate::analytics::exports::{SHOP, read_all, text};
 use crate::customers::merges::{link_identifiers, signal};
@@ -123,7 +124,8 @@ async fn load(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
     Ok(summaries)
 }
 
-/// Checks that DuckDB computes this report from the files of each format, and finds each of these signals once.
+/// Checks that DuckDB computes this report from the files of each format, and finds each of these
+/// signals once.
 async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>) -> Result<()> {
     let list = |of: &Value, name: &str| of[name].as_array().cloned().unwrap_or_default();
     let fields = |of: &Value, name: &str, fields: &[&str]| -> BTreeSet<String> {

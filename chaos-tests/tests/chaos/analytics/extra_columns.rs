@@ -39,8 +39,8 @@ async fn revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -
     Ok(())
 }
 
-/// Counts the event tables that the server has loaded, according to its log. A final report on another workspace serves as a
-/// sentinel, to show that the log has been read completely.
+/// Counts the event tables that the server has loaded, according to its log. A final report on
+/// another workspace serves as a sentinel, to show that the log has been read completely.
 async fn loads(server: &Server) -> Result<usize> {
     let other = server.client()?.with_workspace("sentinel");
     publish(&other, ORDERS).await?;
@@ -101,7 +101,8 @@ async fn a_workspace_without_room_for_extra_columns_tries_them_once() -> Result<
     }
     revenue(&client, Paths::All, "activity", json!({ "shop.ordered": 60.0 })).await?;
     revenue(&client, Paths::All, "event.device", json!({ "phone": 60.0 })).await?;
-    // The first load tries to include the extra columns. They do not fit, so each report then loads its own table.
+    // The first load tries to include the extra columns. They do not fit, so each report then loads
+    // its own table.
     ensure!(loads(&server).await? == 3, "{}", server.stderr());
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! A node updates its copy of the paths incrementally. Its reports must equal those of a complete scan.
+//! A node updates its copy of the paths incrementally. Its reports must equal those of a complete
+//! scan.
 
 use crate::customers::merges::{link_identifiers, signal, who};
 use crate::support::{publish, send};
@@ -57,8 +58,8 @@ async fn reports(
     Ok(Some(all))
 }
 
-/// Detailed reports on the signals, paths and stages. A new `salt` adds an empty variable that no earlier request
-/// had, which forces a complete scan.
+/// Detailed reports on the signals, paths and stages. A new `salt` adds an empty variable that no
+/// earlier request had, which forces a complete scan.
 async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> {
     let mut variables = json!({ "channel": "signal.data.channel" });
     if let Some(salt) = salt {
@@ -81,7 +82,8 @@ async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> 
     until("every shard has an owner", Duration::from_secs(60), complete).await
 }
 
-/// Reports and `Paths.Traces` have separate code for combining merged customers. Checks that they find the same events.
+/// Reports and `Paths.Traces` have separate code for combining merged customers. Checks that they
+/// find the same events.
 async fn agrees_with_traces(
     node: &Server,
     workspace: &str,
@@ -185,7 +187,8 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             } else if round == 2 {
                 sender.erase_customer(&who("crm=erased"), &command(), Default::default()).await?;
             }
-            // A merge finishes in the background, so compare only while the complete scan stays the same.
+            // A merge finishes in the background, so compare only while the complete scan stays the
+            // same.
             let kept = kept.with_workspace(workspace);
             let fresh = fresh.with_workspace(workspace);
             let mut salt = round * 1_000;

@@ -1,4 +1,5 @@
-//! Sums, split funnels, cohorts, attribution and warnings, through the command line, on a file and on a server.
+//! Sums, split funnels, cohorts, attribution and warnings, through the command line, on a file and
+//! on a server.
 
 use crate::support::json;
 use anyhow::{Result, ensure};

@@ -1,5 +1,5 @@
-//! Paths of customers who are in no journey. Their signals are recorded once a path definition uses them, survive a crash, and
-//! are ordered by event time.
+//! Paths of customers who are in no journey. Their signals are recorded once a path definition uses
+//! them, survive a crash, and are ordered by event time.
 
 use crate::support::{customer, json, publish, send, signal};
 use anyhow::{Result, ensure};

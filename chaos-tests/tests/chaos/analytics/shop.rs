@@ -1,4 +1,5 @@
-//! Every card type and an experiment's revenue on a generated shop, compared with SQL over what was sent.
+//! Every card type and an experiment's revenue on a generated shop, compared with SQL over what was
+//! sent.
 
 use crate::support::senders::{python, run_script};
 use anyhow::{Result, ensure};

@@ -1,4 +1,5 @@
-//! Weekly counts follow a time zone's calendar, and match the number of executions that each week's filter selects.
+//! Weekly counts follow a time zone's calendar, and match the number of executions that each week's
+//! filter selects.
 
 use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};

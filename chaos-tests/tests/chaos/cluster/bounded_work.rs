@@ -1,4 +1,5 @@
-//! Bursts of requests are batched into few catalog log entries, and nodes purge erased data one at a time.
+//! Bursts of requests are batched into few catalog log entries, and nodes purge erased data one at
+//! a time.
 
 use crate::privacy::erasure::{erase, until_receipt};
 use crate::support::{customer, publish, signal};
@@ -85,7 +86,8 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     ensure!(added.iter().sum::<usize>() <= OPT_OUTS, "{added:?}");
     ensure!(client.suppressions(Default::default()).await?.total == OPT_OUTS as u64);
 
-    // Count the catalog's log entries by publishing again. `catalog_position` is the log index of the latest publication.
+    // Count the catalog's log entries by publishing again. `catalog_position` is the log index of
+    // the latest publication.
     let before = cluster.view().await?.catalog_position;
     publish(&client, &OFFER.replace("400", "401")).await?;
     let entries = until("the publication is visible", WHOLE, async || {
@@ -96,7 +98,8 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     ensure!(entries < OPT_OUTS as u64, "the burst took {entries} log entries");
     cluster.verify().await?;
 
-    // Nodes do not wait for a peer that is too busy to respond, so purges may occasionally overlap. Try up to three erasures.
+    // Nodes do not wait for a peer that is too busy to respond, so purges may occasionally overlap.
+    // Try up to three erasures.
     let mut overlaps = Vec::new();
     for n in (0..entered.len()).filter(|n| entered[*n]).take(3) {
         let id = erase(&cli, &format!("id=c{n}")).await?;

@@ -1,5 +1,5 @@
-//! A short chaos run on three nodes, which checks every invariant against the history that the clients recorded.
-//! `SOJOURN_SEED` replaces its fixed seed. For longer runs, use `src/bin/chaos`.
+//! A short chaos run on three nodes, which checks every invariant against the history that the
+//! clients recorded. `SOJOURN_SEED` replaces its fixed seed. For longer runs, use `src/bin/chaos`.
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::chaos::clients::Load;
@@ -20,7 +20,8 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
         shards: 4,
         clients: 3,
         load: Load { rate: 20.0, workers: 8, customers: 4 },
-        // Use only brief faults. The others wait for a healthy cluster, which takes an unpredictable time.
+        // Use only brief faults. The others wait for a healthy cluster, which takes an
+        // unpredictable time.
         kinds: vec![
             Kind::Kill,
             Kind::Standstill,

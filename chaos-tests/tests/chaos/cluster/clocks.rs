@@ -1,4 +1,5 @@
-//! A wrong clock fires no timers early, and a shard whose time has jumped into the future can be repaired.
+//! A wrong clock fires no timers early, and a shard whose time has jumped into the future can be
+//! repaired.
 
 use crate::consent::restores::{backup, logged, restore};
 use crate::support::mailing::{OFFER, Shop};
@@ -33,7 +34,8 @@ fn group(name: &str) -> Vec<Identifier> {
     (0..12).map(|n| customer(&format!("{name}-{n}"))).collect()
 }
 
-/// Starts a journey for a group of customers, and checks that their start times are `ahead` microseconds past the true time.
+/// Starts a journey for a group of customers, and checks that their start times are `ahead`
+/// microseconds past the true time.
 async fn start(client: &Client, journey: &str, name: &str, ahead: i64) -> Result<()> {
     for who in group(name) {
         let before = now();
@@ -103,7 +105,8 @@ async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<(
     publish_waits(&client).await?;
     start(&client, "hour", "first", 0).await?;
 
-    // Make one node's clock wrong, first while it is running, and then across a restart without its saved clock file.
+    // Make one node's clock wrong, first while it is running, and then across a restart without its
+    // saved clock file.
     let wrong = cluster.busiest().await?;
     cluster.node(wrong).faults()?.wrong_clock(-DAY)?;
     start(&client, "hour", "back", 0).await?;
@@ -129,8 +132,8 @@ async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<(
     until_ended(&client, "hour", "first").await?;
     start(&client, "trial", "first", 30 * DAY).await?;
 
-    // Set all clocks back to the true time, which leaves the shards 30 days in the future. Earlier releases could leave the same
-    // state.
+    // Set all clocks back to the true time, which leaves the shards 30 days in the future. Earlier
+    // releases could leave the same state.
     for place in 0..3 {
         cluster.kill(place)?;
         cluster.node(place).faults()?.wrong_clock(0)?;
@@ -214,7 +217,8 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
     says(&checked, newest["id"].as_str().context("the backup's ID")?)
 }
 
-/// Moves the clock past the wrong dates, and checks that only the customer who never opted out again gets mail.
+/// Moves the clock past the wrong dates, and checks that only the customer who never opted out
+/// again gets mail.
 async fn only_bo_gets_mail(shop: &Shop) -> Result<()> {
     shop.server.faults()?.clock(6 * DAY)?;
     for who in ["bo", "signal", "meanwhile", "listed", "later", "merged"] {

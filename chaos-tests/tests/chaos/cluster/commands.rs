@@ -1,4 +1,5 @@
-//! Invalid cluster commands are refused with a reason, and a journey published through any node goes live on all of them.
+//! Invalid cluster commands are refused with a reason, and a journey published through any node
+//! goes live on all of them.
 
 use crate::support::load::refused;
 use crate::support::{customer, execution, publish, signal};
@@ -163,8 +164,8 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     )
     .await?;
     ensure!(planned.code() == Code::FailedPrecondition, "{planned}");
-    // Wait until the surviving node no longer owns the catalog. Until then, a change would have an unknown outcome instead of
-    // being refused.
+    // Wait until the surviving node no longer owns the catalog. Until then, a change would have an
+    // unknown outcome instead of being refused.
     sojourn_chaos_tests::wait::until(
         "the catalog has no owner",
         std::time::Duration::from_secs(60),
@@ -216,7 +217,8 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
             );
         }
     }
-    // Publish while a node is down. After its restart, that node must learn the new version before it processes any signal.
+    // Publish while a node is down. After its restart, that node must learn the new version before
+    // it processes any signal.
     let away = cluster.busiest().await?;
     let owned = cluster.owners().await?;
     cluster.kill(away)?;

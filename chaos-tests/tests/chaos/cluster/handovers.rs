@@ -1,4 +1,5 @@
-//! Planned handovers never send a message twice. With `SOJOURN_LOAD=40`, each mailing has at least 2,000 emails.
+//! Planned handovers never send a message twice. With `SOJOURN_LOAD=40`, each mailing has at least
+//! 2,000 emails.
 
 use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{customer, publish, send, signal};
@@ -114,7 +115,8 @@ impl Mailing {
         Ok(())
     }
 
-    /// Keeps a slow mailing going for the whole of a change, and checks that every email arrives once.
+    /// Keeps a slow mailing going for the whole of a change, and checks that every email arrives
+    /// once.
     async fn during(&mut self, name: &str, change: impl Future<Output = Result<()>>) -> Result<()> {
         self.relay.delay(Duration::from_millis(600));
         // The pause keeps the whole mailing pending until the change begins.
@@ -184,7 +186,8 @@ async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()
     };
     mailing.during("rolling restart", Box::pin(restart)).await?;
 
-    // Stop the whole cluster. The last node needs a majority to commit its delivery results, so the other two must wait for it.
+    // Stop the whole cluster. The last node needs a majority to commit its delivery results, so the
+    // other two must wait for it.
     mailing.relay.delay(Duration::from_secs(1));
     mailing.enrol().await?;
     cluster.node(1).terminate()?;

@@ -1,4 +1,5 @@
-//! `cluster status`, its exit code, `/ready` and the metrics agree about the cluster's health, and the suggested fixes work.
+//! `cluster status`, its exit code, `/ready` and the metrics agree about the cluster's health, and
+//! the suggested fixes work.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{publish, says};
@@ -9,8 +10,8 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::time::Duration;
 
-/// Waits until `cluster status`, its exit code, `/ready` and the metrics all report this severity (0 is healthy) and these
-/// problems.
+/// Waits until `cluster status`, its exit code, `/ready` and the metrics all report this severity
+/// (0 is healthy) and these problems.
 pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
     let mut text = String::new();
     let agree = until("all agree", WHOLE, async || {
@@ -90,7 +91,8 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     };
     shorten(&mut cluster, 1).await?;
     reports(cluster.node(0), 1, &["disk_short"]).await?;
-    // A node that is low on disk space must not keep a shard, whether it gets one by transfer or by election.
+    // A node that is low on disk space must not keep a shard, whether it gets one by transfer or by
+    // election.
     drop(client.cluster_transfer(0, cluster.id(1), "story").await);
     let loading = load(client.clone(), "short");
     more(&loading, 48).await?;

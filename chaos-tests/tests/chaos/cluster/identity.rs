@@ -1,4 +1,5 @@
-//! Cluster and node identity during initialisation, and after lost disks, copied data directories and address changes.
+//! Cluster and node identity during initialisation, and after lost disks, copied data directories
+//! and address changes.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{publish, says};
@@ -62,7 +63,8 @@ async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts
     cluster.kill(0)?;
     cluster.node_mut(0).lose_disk(Vec::new())?;
     cluster.node_mut(0).is_refused(&advice).await?;
-    // While its peers are down, the wiped node cannot know that a cluster exists. It must stop once a peer returns.
+    // While its peers are down, the wiped node cannot know that a cluster exists. It must stop once
+    // a peer returns.
     cluster.kill(1)?;
     cluster.node_mut(0).lose_disk(Vec::new())?;
     cluster.again(0).await?;
@@ -150,8 +152,8 @@ async fn nodes_reconnect_after_all_addresses_have_changed() -> Result<()> {
     all_there_once(&cluster.client()?, "moved", &books).await
 }
 
-/// Before it creates a cluster, a new node waits to hear from an existing one. That takes longer than the client's keepalive
-/// interval, and the request must survive it.
+/// Before it creates a cluster, a new node waits to hear from an existing one. That takes longer
+/// than the client's keepalive interval, and the request must survive it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_right_after_the_start_is_answered() -> Result<()> {
     let all = [Addresses::fixed()?];

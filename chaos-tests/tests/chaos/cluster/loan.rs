@@ -1,4 +1,5 @@
-//! Imports loan applications into three nodes while nodes fail, join or leave. The reports must be exact and the replicas equal.
+//! Imports loan applications into three nodes while nodes fail, join or leave. The reports must be
+//! exact and the replicas equal.
 
 use crate::support::chance;
 use anyhow::{Result, ensure};

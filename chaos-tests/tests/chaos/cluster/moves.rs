@@ -1,4 +1,5 @@
-//! Edge cases of membership changes: cancelling a change that waits for a paused node, and removing the catalog's owner.
+//! Edge cases of membership changes: cancelling a change that waits for a paused node, and removing
+//! the catalog's owner.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::publish;

@@ -41,8 +41,8 @@ async fn all_report(cluster: &Cluster, kind: &str, about: usize) -> Result<()> {
     Ok(())
 }
 
-/// Waits until each of these nodes accepts signals for all shards. It uses the JSON API, because the SDK would bypass
-/// forwarding by calling the owners.
+/// Waits until each of these nodes accepts signals for all shards. It uses the JSON API, because
+/// the SDK would bypass forwarding by calling the owners.
 pub async fn accept_signals(cluster: &Cluster, places: &[usize], phase: &str) -> Result<()> {
     for place in places {
         let signals: Vec<Value> = (0..CUSTOMERS)
@@ -66,7 +66,8 @@ pub async fn accept_signals(cluster: &Cluster, places: &[usize], phase: &str) ->
     Ok(())
 }
 
-/// Waits until `observer` reports that the catalog and all shards have an owner other than `victim`.
+/// Waits until `observer` reports that the catalog and all shards have an owner other than
+/// `victim`.
 async fn taken_over(cluster: &Cluster, victim: usize, observer: usize) -> Result<()> {
     let mut status = sojourn_client::wire::ClusterStatus::default();
     let waited = until("the others have taken over", WHOLE, async || {
@@ -160,7 +161,8 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
     probe(cluster.node(a), 503, "still has replicas").await?;
     cluster.apply(vec![sojourn_chaos_tests::cluster::remove(lost)]).await?;
     probe(cluster.node(a), 200, "").await?;
-    // Once the readiness probe passes, a rolling update would stop the next node, so that must be safe now.
+    // Once the readiness probe passes, a rolling update would stop the next node, so that must be
+    // safe now.
     cluster.kill(b)?;
     taken_over(&cluster, b, a).await?;
     accept_signals(&cluster, &[a], "replaced").await

@@ -1,5 +1,5 @@
-//! Partitions one node from the other two. The isolated node must serve no writes or linearizable reads, the majority must keep
-//! working, and all replicas must agree after the partition heals.
+//! Partitions one node from the other two. The isolated node must serve no writes or linearizable
+//! reads, the majority must keep working, and all replicas must agree after the partition heals.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{customer, publish, signal};
@@ -67,7 +67,8 @@ async fn send(node: Channel, who: &Identifier, kind: &str, id: &str) -> Result<(
     }
 }
 
-/// Checks that a call failed with a transient error. A definite failure would be wrong, because the request may still be applied.
+/// Checks that a call failed with a transient error. A definite failure would be wrong, because the
+/// request may still be applied.
 fn open_or_refused(what: &str, answer: &Result<impl std::fmt::Debug, Status>) -> Result<()> {
     match answer {
         Ok(answer) => bail!("{what} was answered by a minority: {answer:?}"),
@@ -128,7 +129,8 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
     let asked = customers.iter().map(|who| {
         let minority = minority.clone();
         async move {
-            // Even a `no_match` receipt needs a majority, because the customer may have been created on the other side.
+            // Even a `no_match` receipt needs a majority, because the customer may have been
+            // created on the other side.
             let stranger = customer(&format!("stranger-{}", who.value));
             let sent = send(minority.clone(), &stranger, "l.nothing", "apart").await;
             open_or_refused(&format!("a signal of {stranger}"), &sent)?;

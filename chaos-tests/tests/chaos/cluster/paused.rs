@@ -1,5 +1,5 @@
-//! Freezes one of three nodes. Clients must fail over within their deadlines, and the node must not serve stale data when it
-//! resumes.
+//! Freezes one of three nodes. Clients must fail over within their deadlines, and the node must not
+//! serve stale data when it resumes.
 
 use crate::cluster::partitions::{once, wire};
 use crate::support::{customer, publish};
@@ -61,7 +61,8 @@ async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> R
     for who in &newcomers {
         receipts.push(once(&client, who, "before").await?);
     }
-    // Queue requests on the frozen node's socket, so that it may handle them before it learns that it has lost its shards.
+    // Queue requests on the frozen node's socket, so that it may handle them before it learns that
+    // it has lost its shards.
     let sent = newcomers.iter().map(|who| tokio::spawn(unmoving(channel.clone(), who.clone())));
     let mut sent = futures::future::join_all(sent);
     let early = tokio::time::timeout(Duration::from_millis(300), &mut sent).await;

@@ -1,5 +1,5 @@
-//! Restarts, kills, freezes and wipes nodes of a three-node cluster under load. No signal may be lost, and clients must ride out
-//! each outage within their deadlines.
+//! Restarts, kills, freezes and wipes nodes of a three-node cluster under load. No signal may be
+//! lost, and clients must ride out each outage within their deadlines.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{chance, publish};
@@ -99,7 +99,8 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
         "it is at the same addresses, and another node all the same"
     );
     more(&loading, 30).await?;
-    // The wiped node must join under a new ID, and not be mistaken for the member that it used to be.
+    // The wiped node must join under a new ID, and not be mistaken for the member that it used to
+    // be.
     until("the new node is active", Duration::from_secs(60), async || {
         let status = cluster.view().await?;
         let state = |id: u64| {
@@ -136,7 +137,8 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     all_there_once(&client, "disk", &books).await
 }
 
-/// Starts a plain gRPC client that sends 30 signals per second, times `SOJOURN_LOAD`, and never retries.
+/// Starts a plain gRPC client that sends 30 signals per second, times `SOJOURN_LOAD`, and never
+/// retries.
 async fn plain_client(cluster: &Cluster) -> Result<Option<tokio::process::Child>> {
     let Some(python) = std::env::var_os("SOJOURN_PYTHON") else {
         skipped("SOJOURN_PYTHON names no interpreter with grpcio-tools");

@@ -119,7 +119,8 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     pods[0].commands().ends(0, &erase).await?;
     until("the old data is deleted", WHOLE, async || Ok((!aside.exists()).then_some(()))).await?;
 
-    // After a lost volume, the cluster settles well before the replacement delay. Removing the old ID still succeeds.
+    // After a lost volume, the cluster settles well before the replacement delay. Removing the old
+    // ID still succeeds.
     let old = pods[2].node();
     let seeds = vec![pods[0].addresses().peer.to_string()];
     pods[2].kill()?;

@@ -34,7 +34,8 @@ fn keyspace_directories(server: &Server) -> Result<usize> {
     Ok(std::fs::read_dir(server.data().join("history/keyspaces"))?.count())
 }
 
-/// Sends signals through these nodes until each has checkpointed the receipts of today and tomorrow.
+/// Sends signals through these nodes until each has checkpointed the receipts of today and
+/// tomorrow.
 pub async fn accept_signals_through_midnight(cluster: &Cluster, places: &[usize]) -> Result<()> {
     let mut round = 0;
     for days in 1..=2 {

@@ -1,4 +1,5 @@
-//! Recovery from panics in the actors of executions and shards. Only debug builds have the failpoints that inject them.
+//! Recovery from panics in the actors of executions and shards. Only debug builds have the
+//! failpoints that inject them.
 #![cfg(debug_assertions)]
 
 use crate::support::load::{all_there_once, load, more};
@@ -116,7 +117,8 @@ async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
     node.break_at("leadership.once")?;
     node.until_panics("shard", 1).await?;
     more(&busy, 32).await?;
-    // The shard's actor reaches its failpoint only when a child starts or fails, so make a child panic too.
+    // The shard's actor reaches its failpoint only when a child starts or fails, so make a child
+    // panic too.
     node.break_at("shard.once")?;
     node.break_at("execution-load.once")?;
     node.until_panics("shard", 2).await?;

@@ -1,5 +1,6 @@
-//! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node was killed, with a
-//! checkpoint and a later log, and a backup of it. They are never edited; [`what_this_version_writes_is_read`] adds one.
+//! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node
+//! was killed, with a checkpoint and a later log, and a backup of it. They are never edited;
+//! [`what_this_version_writes_is_read`] adds one.
 
 mod programs;
 mod running;
@@ -36,8 +37,8 @@ stages:
   - { stage: late, end: lost }
 "#;
 
-/// Whose stories are kept: one waits in a stage, one is held with a signal waiting, one has ended, one has two instances
-/// and a pattern that saw its first signal.
+/// Whose stories are kept: one waits in a stage, one is held with a signal waiting, one has ended,
+/// one has two instances and a pattern that saw its first signal.
 const WHO: [&str; 4] = ["waits", "größe", "ended", "two"];
 
 fn folder() -> PathBuf {
@@ -108,7 +109,8 @@ async fn answers(server: &Server) -> Result<serde_json::Value> {
     Ok(all.into())
 }
 
-/// Corrects a wrong result in the recorded answers: `why` said that `signal.data.n` had never arrived, although it had.
+/// Corrects a wrong result in the recorded answers: `why` said that `signal.data.n` had never
+/// arrived, although it had.
 fn corrected(mut answers: serde_json::Value) -> serde_json::Value {
     let way = &mut answers["execution why --customer id=waits --journey aufnahme"][0]["ways"][0];
     way["text"] =

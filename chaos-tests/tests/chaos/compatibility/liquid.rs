@@ -1,4 +1,5 @@
-//! Journeys and templates from before Liquid keep their parser until they are edited, and formats follow the workspace.
+//! Journeys and templates from before Liquid keep their parser until they are edited, and formats
+//! follow the workspace.
 
 use super::upgrade::start_on_kept;
 use crate::support::mailing::{Shop, eventually, with_relay};
@@ -11,8 +12,8 @@ use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
-/// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the subjects below, and
-/// `refund` with `Total {{- 40 }}`.
+/// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the
+/// subjects below, and `refund` with `Total {{- 40 }}`.
 const EARLIER: &[u8] = include_bytes!("liquid/earlier.tar.gz");
 const OFFER: &str = "Hi{% if customer.pro %} PRO50{% endif %}";
 const BROKEN: &str = "{% wave %} *|FNAME|*";

@@ -1,4 +1,5 @@
-//! The feature level, with data folders of earlier releases. The trial `loan --only upgrade` runs their binaries too.
+//! The feature level, with data folders of earlier releases. The trial `loan --only upgrade` runs
+//! their binaries too.
 
 use crate::support::says;
 use anyhow::{Context, Result, ensure};
@@ -72,7 +73,8 @@ async fn is_at_level(server: &Server, level: u32) -> Result<()> {
     Ok(())
 }
 
-/// Runs a command until it succeeds. Elections may delay it, but the feature level must never refuse it.
+/// Runs a command until it succeeds. Elections may delay it, but the feature level must never
+/// refuse it.
 async fn succeeds(cli: &Cli, command: &str) -> Result<()> {
     until(command, WHOLE, async || {
         let output = cli.run(command.split(' ')).await?;

@@ -1,4 +1,5 @@
-//! Messages and tasks that are pending at feature level 8 are neither lost nor repeated by the upgrade.
+//! Messages and tasks that are pending at feature level 8 are neither lost nor repeated by the
+//! upgrade.
 
 use crate::actions::task_outcomes::tasks;
 use crate::compatibility::upgrade::start_on_kept_with;

@@ -68,8 +68,8 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
         "2 added, 1 already listed, 0 rejected",
     )?;
 
-    // The second import's row is a duplicate by its ID, but its opt-out still applies. The third import does not lift the
-    // opt-out.
+    // The second import's row is a duplicate by its ID, but its opt-out still applies. The third
+    // import does not lift the opt-out.
     for (command, value, arrives) in [
         (&sync, "subscribed", true),
         (&sync, "unsubscribed", false),
@@ -79,7 +79,8 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
         ensure!(shop.offer("flo", "flo@example.org").await? == arrives, "{value}");
     }
 
-    // An opt-out in imported history applies even if its row is invalid, unless the customer has consented since.
+    // An opt-out in imported history applies even if its row is invalid, unless the customer has
+    // consented since.
     shop.tell("email.subscribed", "hal", json!({})).await?;
     let history = "id,email,at,opt_out\ngil,,2020-01-05T10:00:00Z,Y\nhal,,2020-01-05T10:00:00Z,Y\nivy,,some day,Y";
     for (flags, stops) in [("--history --strict", true), ("--history", false)] {

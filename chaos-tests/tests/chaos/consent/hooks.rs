@@ -1,4 +1,5 @@
-//! Opt-outs that arrive through presets, hooks and Segment's API take effect, whatever happens to their signals.
+//! Opt-outs that arrive through presets, hooks and Segment's API take effect, whatever happens to
+//! their signals.
 
 mod unacknowledged;
 
@@ -146,8 +147,8 @@ async fn notices_do_not_recreate_an_erased_customer(
     ensure!(record.attributes.contains_key("unsubscribed"), "{record:?}");
 
     run(server, &format!("customer erase email={email} --reason asked -y")).await?;
-    // Nodes clear the hook's recent deliveries shortly after the erasure. The vendor's notifications below must not store the
-    // address again.
+    // Nodes clear the hook's recent deliveries shortly after the erasure. The vendor's
+    // notifications below must not store the address again.
     let is_cleared = async || {
         let shown = run(server, "hook show shopify_events").await?;
         Ok((!shown.contains(&email)).then_some(()))
@@ -199,7 +200,8 @@ async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Resul
     nothing_else_is_listed(&client, &vendors).await?;
     only_newer_consent_lifts_an_opt_out(&server, &vendors).await?;
 
-    // HubSpot's opt-out has only a contact ID. The address must be found on a customer whose key is their email address.
+    // HubSpot's opt-out has only a contact ID. The address must be found on a customer whose key is
+    // their email address.
     let (id, email, phone) = new_person();
     let person = (id, email.as_str(), phone.as_str());
     let flags = "app --type app.joined --customer email=/email --customer hubspot_id=/id --attribute plan=/plan";

@@ -1,4 +1,5 @@
-//! Tests every combination of opt-out method, channel and later event, such as a merge or an erasure.
+//! Tests every combination of opt-out method, channel and later event, such as a merge or an
+//! erasure.
 
 mod outlets;
 mod phones;

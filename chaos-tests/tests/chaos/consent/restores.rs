@@ -36,7 +36,8 @@ pub async fn logged(server: &Server) -> Result<()> {
     .await
 }
 
-/// Restores a backup and activates the cluster. Also returns the output of `restore` and `cluster begin-restored`.
+/// Restores a backup and activates the cluster. Also returns the output of `restore` and
+/// `cluster begin-restored`.
 pub async fn restore(place: &str, id: &str, setup: Setup) -> Result<(Shop, [String; 2])> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::new(with_relay(setup, &relay.url()))?;
@@ -180,8 +181,8 @@ async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Resu
         Ok(problems.find(|problem| problem.text.contains("would lose recent opt-outs")))
     })
     .await?;
-    // Force a checkpoint of every group by purging, so that the next start cannot recover these changes by replaying the Raft
-    // log.
+    // Force a checkpoint of every group by purging, so that the next start cannot recover these
+    // changes by replaying the Raft log.
     let erase = "customer erase id=nobody --allow-unknown --reason test --now";
     run(&shop.server, erase).await?;
     until("the node has purged", WHOLE, async || {
@@ -250,8 +251,8 @@ async fn the_log_is_kept_as_long_as_the_backups_and_only_a_flag_shortens_that() 
     let mut old: Value = serde_json::from_slice(&std::fs::read(manifest(&id))?)?;
     (old["id"], old["at"]) = (json!(OLD), json!("2020-01-01T00:00:00Z"));
     std::fs::create_dir(Path::new(&place).join(OLD))?;
-    // Backups from 0.2.0 do not record a retention period. The cluster's setting then applies, not the shorter one in the CLI's
-    // configuration.
+    // Backups from 0.2.0 do not record a retention period. The cluster's setting then applies, not
+    // the shorter one in the CLI's configuration.
     let mut released = old.clone();
     released["keep_days"] = json!(0);
     std::fs::write(manifest(OLD), released.to_string())?;

@@ -182,7 +182,8 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     let saved = shop.client.put_audience(audience, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
     publish(&shop.client, PITCH).await?;
-    // Without `--at-most`, this only previews the enrolment, which waits until the audience is ready.
+    // Without `--at-most`, this only previews the enrolment, which waits until the audience is
+    // ready.
     run(shop, 0, "audience enrol curious pitch").await?;
 
     let all = ["Offer", "Please confirm your subscription", "Terms"];

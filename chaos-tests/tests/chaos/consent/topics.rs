@@ -1,4 +1,5 @@
-//! Subscription topics, the preference page and its Undo button, and frequency caps that postpone messages.
+//! Subscription topics, the preference page and its Undo button, and frequency caps that postpone
+//! messages.
 
 use crate::consent::restores::{backup, logged, restore};
 use crate::support::mailing::{OFFER, Shop, eventually};
@@ -129,7 +130,8 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     post(shop, sale, &undo(&left).context("an undo")?).await?;
     gets(shop, "ann", "ann", "sale news").await?;
 
-    // Ann submits a page that she loaded before support unsubscribed her from the newsletter. That must not resubscribe her.
+    // Ann submits a page that she loaded before support unsubscribed her from the newsletter. That
+    // must not resubscribe her.
     run(shop, "customer unsubscribe id=ann --topic news").await?;
     let saved =
         post(shop, sale, "action=save&was=promotions&was=news&topic=news&topic=beta").await?;
@@ -199,7 +201,8 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     let removal = shop.client.remove_topic_suppression("reader0@example.org", "", "kim");
     ensure!(removal.await.is_err());
 
-    // Recipients can still unsubscribe from a topic that a journey uses after it has been removed from the policy.
+    // Recipients can still unsubscribe from a topic that a journey uses after it has been removed
+    // from the policy.
     with_file(shop, 0, "contact put", &POLICY.replace("topic: news", "topic: tips")).await?;
     run(shop, "customer unsubscribe id=fay --topic news").await?;
     run(shop, "suppression add gus@example.org --topic news").await?;
@@ -284,8 +287,8 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
     );
     ensure!(dates.len() > 1, "they left together");
 
-    // Widen the cap's window to a day. It must apply both to Ann, whose record has already dropped her first messages, and to Bo,
-    // whose record has all of his.
+    // Widen the cap's window to a day. It must apply both to Ann, whose record has already dropped
+    // her first messages, and to Bo, whose record has all of his.
     with_file(&shop, 0, "contact put", &cap("at_most: 2, within: 1d, postpone: true")).await?;
     for _ in 0..2 {
         ensure!(shop.offer("bo", "bo@example.org").await?);

@@ -1,4 +1,5 @@
-//! Every opt-out, complaint and bounce that a preset understands, as the signed requests that its vendor sends.
+//! Every opt-out, complaint and bounce that a preset understands, as the signed requests that its
+//! vendor sends.
 
 use crate::support::now;
 use crate::support::senders::{FORM, Response, request};
@@ -112,7 +113,8 @@ impl Vendors {
         Ok(())
     }
 
-    /// Fills in, signs and sends one request for the person with this ID, email address and phone number.
+    /// Fills in, signs and sends one request for the person with this ID, email address and phone
+    /// number.
     pub async fn send(
         &self,
         preset: &str,

@@ -30,7 +30,8 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
         let placed = signal("shop.order.placed", &who, order).data(&json!({ "order": order }))?;
         send(&client, placed).await?;
     }
-    // The signal is for one order, and its attribute does not affect the others, so the receipt has one part.
+    // The signal is for one order, and its attribute does not affect the others, so the receipt has
+    // one part.
     let plain = signal("shop.order.seen", &who, "seen")
         .data(&json!({ "order": "o-2" }))?
         .attributes(&json!({ "mood": "good" }))?;

@@ -1,4 +1,5 @@
-//! Journey entries that are triggered by joining an audience or by a date, and their `per_day` limit.
+//! Journey entries that are triggered by joining an audience or by a date, and their `per_day`
+//! limit.
 
 use crate::journeys::batches::words;
 use crate::support::{customer, execution, now, publish, says, send, signal};
@@ -29,7 +30,8 @@ async fn started(client: &Client, journey: &str) -> Result<u64> {
     Ok(client.report(journey, None).await?.started)
 }
 
-/// Adds these customers to the audience `pro`, and waits until the journey has admitted or refused each.
+/// Adds these customers to the audience `pro`, and waits until the journey has admitted or refused
+/// each.
 async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
     let client = server.client()?;
     let cli = server.commands();
@@ -84,7 +86,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let client = server.client()?;
     let start = now();
     let at = |minutes: i64| start + minutes * 60_000_000;
-    // Gives a customer an anniversary this many minutes after the start. Going back four years also works on 29 February.
+    // Gives a customer an anniversary this many minutes after the start. Going back four years also
+    // works on 29 February.
     let set = async |who: &str, id: &str, minutes: i64| {
         let due = jiff::Timestamp::from_microsecond(at(minutes))?;
         let due = due.to_zoned(jiff::tz::TimeZone::UTC);
@@ -98,8 +101,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
         })
         .await
     };
-    // The first two dates exist before the journey is published, so a background scan must find them. The third is scheduled by
-    // its signal.
+    // The first two dates exist before the journey is published, so a background scan must find
+    // them. The third is scheduled by its signal.
     set("past", "first", -1).await?;
     set("swept", "first", 15).await?;
     publish(&client, ANNIVERSARY).await?;
@@ -117,8 +120,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let count = started(&client, "anniversary").await?;
     ensure!(count == 3, "{count} executions started");
 
-    // An ambiguous date is never guessed. `why` reports it whether or not the customer has had an execution, and validation warns
-    // about it.
+    // An ambiguous date is never guessed. `why` reports it whether or not the customer has had an
+    // execution, and validation warns about it.
     let cli = server.commands();
     let warnings = async || anyhow::Ok(client.validate(ANNIVERSARY).await?.problems);
     ensure!(warnings().await?.iter().all(|w| w.path != "entry[0].date"));

@@ -58,7 +58,8 @@ async fn preview(server: &Server, name: &str, when: &str) -> Result<Value> {
     Ok(fields.map(|field| found[field].clone()).into_iter().collect())
 }
 
-/// Waits until an audience is ready and has these keys as its members, which must also be its count.
+/// Waits until an audience is ready and has these keys as its members, which must also be its
+/// count.
 async fn has_members(cli: &Cli, name: &str, expected: &[&str]) -> Result<()> {
     let mut last = (Value::Null, Vec::new());
     let waited = until("the expected members", WHOLE, async || {

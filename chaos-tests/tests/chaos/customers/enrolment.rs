@@ -10,7 +10,8 @@ use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Client, Deactivation, Identifier, Read, Signal, wire};
 
-/// In this journey, a duplicate invitation would move an enrolled customer and email them again, which makes it visible.
+/// In this journey, a duplicate invitation would move an enrolled customer and email them again,
+/// which makes it visible.
 const WEBINAR: &str = r#"
 journey: webinar
 entry: [{ on: webinar.invited, when: customer.country != "XX" }]
@@ -72,7 +73,8 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     ensure!(runs(&client, "bo").await?.is_empty());
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == first);
 
-    // Nobody is enrolled twice, even if the file is reformatted or a new journey version changes the signals' IDs.
+    // Nobody is enrolled twice, even if the file is reformatted or a new journey version changes
+    // the signals' IDs.
     let nobody = json!([0, 0, 3, [5, 6]]);
     std::fs::write(&path, PEOPLE.replace(',', ";").replace("ann@", "ANN@"))?;
     publish(&client, &WEBINAR.replace("Join us", "Come")).await?;

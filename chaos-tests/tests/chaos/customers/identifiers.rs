@@ -259,7 +259,8 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
                     .await?,
             );
         }
-        // These rows are out of order, and use different identifiers that only the server knows to be one customer's.
+        // These rows are out of order, and use different identifiers that only the server knows to
+        // be one customer's.
         rows += &format!("w{n},2026-01-02T00:00:00Z,crm.deal.won,c{n},,,\n");
         rows += &format!("c{n},2026-01-01T00:00:00Z,phone.call.completed,,,p{n},\n");
     }
@@ -299,7 +300,8 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
     let answer = http::post(url, &[], r#"{"crm": null, "email": "bo@example.com"}"#).await?;
     ensure!(answer.status == 200, "{answer:?}");
     client.customer(&id("email=bo@example.com"), Read::default()).await?;
-    // Senders disable URLs that keep failing, so an event without a customer gets a 200 response with the problem in its body.
+    // Senders disable URLs that keep failing, so an event without a customer gets a 200 response
+    // with the problem in its body.
     let dropped = http::post(url, &[], r#"{"crm": ""}"#).await?;
     ensure!(dropped.status == 200, "{dropped:?}");
     says(&dropped.body, r#""outcome":"no_customer""#)?;

@@ -28,7 +28,8 @@ fn counts(out: &Value) -> [u64; 4] {
 }
 
 impl Workspace {
-    /// Sets up three journeys: one welcomes Pro customers, one is for birthdays, and one waits for an upgrade.
+    /// Sets up three journeys: one welcomes Pro customers, one is for birthdays, and one waits for
+    /// an upgrade.
     async fn on(server: &Server) -> Result<Workspace> {
         let client = server.client()?;
         let cli = server.commands();
@@ -176,7 +177,8 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
         ensure!(consent.is_some_and(|c| c.phone_only == is_suppressed), "{name}");
     }
 
-    // The file's opt-out must also reach a customer who has this address as an attribute and a different key.
+    // The file's opt-out must also reach a customer who has this address as an attribute and a
+    // different key.
     let signal = Signal::new("app.seen")
         .customer("user", "42")
         .attributes(&json!({ "email": "other@x.org" }))?;

@@ -1,4 +1,5 @@
-//! Counts, sorted lists and searches come from indexes, which must agree with a scan after every kind of change.
+//! Counts, sorted lists and searches come from indexes, which must agree with a scan after every
+//! kind of change.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -195,7 +196,8 @@ async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = &server.client()?;
     publish(client, SALE).await?;
-    // Give each shard more than a page of executions, so that the shards read last can skip rows that sort after the page.
+    // Give each shard more than a page of executions, so that the shards read last can skip rows
+    // that sort after the page.
     let opened = stream::iter(0..120).map(|number| {
         let opened = signal("sale.opened", &customer(&format!("c{number}")), "1");
         send(client, opened)

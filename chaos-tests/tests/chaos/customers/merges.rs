@@ -1,4 +1,5 @@
-//! What a merge carries over: executions with their IDs, timers and tasks, receipts, messages in flight and caps.
+//! What a merge carries over: executions with their IDs, timers and tasks, receipts, messages in
+//! flight and caps.
 
 mod visits;
 
@@ -123,7 +124,8 @@ async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> 
     let client = server.client()?;
     publish(&client, CART).await?;
     link_identifiers(&client).await?;
-    // The older run is on the surviving side in the first round, and on the merged side in the second.
+    // The older run is on the surviving side in the first round, and on the merged side in the
+    // second.
     for (older, later) in [("crm=1", "visitor=a"), ("visitor=b", "crm=2")] {
         let open = async |identifier: &str, id: &str, total: u32| {
             let data = serde_json::json!({ "total": total });
@@ -250,8 +252,8 @@ async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
     };
     tell(&client, "shop.cart.opened", "1", "visitor=stays").await?;
     tell(&client, "web.login", "2", "visitor=stays crm=1").await?;
-    // These customers become idle after `visitor=stays`. Once their history has expired, retention has had the chance to delete
-    // that visitor's too, which it must not do.
+    // These customers become idle after `visitor=stays`. Once their history has expired, retention
+    // has had the chance to delete that visitor's too, which it must not do.
     for other in ["visitor=a", "visitor=b"] {
         tell(&client, "shop.cart.opened", "1", other).await?;
         tell(&client, "shop.order.paid", "2", other).await?;

@@ -46,8 +46,8 @@ async fn deliver(client: &Client, signal: Signal) -> Result<Receipt> {
     }
 }
 
-/// A visitor and a CRM contact each start an execution, and the visitor opts out. The two are then linked while both receive
-/// other signals.
+/// A visitor and a CRM contact each start an execution, and the visitor opts out. The two are then
+/// linked while both receive other signals.
 async fn run_pair(client: &Client, pair: usize, receipts: &Mutex<Receipts>) -> Result<()> {
     let visitor = format!("visitor=v{pair}");
     let crm = format!("crm=c{pair}");
@@ -116,7 +116,8 @@ async fn check_pair(
     Ok(())
 }
 
-/// Checks every pair, and that each execution is listed and counted once. Returns the number of executions.
+/// Checks every pair, and that each execution is listed and counted once. Returns the number of
+/// executions.
 async fn check(client: &Client, receipts: &Receipts) -> Result<usize> {
     let checks = futures::stream::iter(receipts).map(async |(pair, receipts)| {
         check_pair(client, *pair, receipts).await.with_context(|| format!("pair {pair}"))
@@ -184,8 +185,8 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     }
 
     let (new, _) = restored(&place, Setup::default()).await?;
-    // A restore replays the opt-outs made after the backup, which changes the hashes. Delete the consent log in order to compare
-    // them.
+    // A restore replays the opt-outs made after the backup, which changes the hashes. Delete the
+    // consent log in order to compare them.
     std::fs::remove_dir_all(Path::new(&place).join("consent"))?;
     let (plain, _) = restored(&place, Setup::default()).await?;
     has_hashes_of(&plain, &made).await?;

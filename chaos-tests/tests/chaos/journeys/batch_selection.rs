@@ -1,4 +1,5 @@
-//! Which executions a batch's signal reaches, and the filter that selects the executions that a batch changed.
+//! Which executions a batch's signal reaches, and the filter that selects the executions that a
+//! batch changed.
 
 use crate::customers::merges::{by_id, link_identifiers, signal};
 use crate::journeys::batches::{count, run, words};

@@ -1,4 +1,5 @@
-//! Batches: each operation, pausing and cancelling, permissions, and what kills, merges and restores do to them.
+//! Batches: each operation, pausing and cancelling, permissions, and what kills, merges and
+//! restores do to them.
 
 use crate::customers::merges::{by_id, link_identifiers, signal, who};
 use crate::support::guarded::Guarded;
@@ -102,8 +103,8 @@ async fn results(client: &Client, number: u64) -> Result<Vec<wire::BatchResult>>
     }
 }
 
-/// Checks that a [`remind_all`] batch has one result per ID, and that exactly the executions reported as done have moved, once
-/// each.
+/// Checks that a [`remind_all`] batch has one result per ID, and that exactly the executions
+/// reported as done have moved, once each.
 async fn check_reminded(client: &Client, number: u64, ids: &[String]) -> Result<()> {
     let results = results(client, number).await?;
     let listed: BTreeSet<&String> = results.iter().map(|result| &result.execution).collect();
@@ -279,7 +280,8 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let stop = Command::new("ann", "test");
     client.stop(&ended, None, &stop).await?;
 
-    // Delete the checkpoints, so that the batch's selection must be rebuilt from history and the log.
+    // Delete the checkpoints, so that the batch's selection must be rebuilt from history and the
+    // log.
     server.kill()?;
     std::fs::remove_dir_all(server.data().join("checkpoints"))?;
     server.again().await?;
@@ -340,7 +342,8 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
         }
         anyhow::Ok(())
     };
-    // Merges move executions to other shards, both while the batch selects them and while it changes them.
+    // Merges move executions to other shards, both while the batch selects them and while it
+    // changes them.
     let (number, ()) = tokio::try_join!(remind_all(&client, 1), log_in(0..size / 6))?;
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     log_in(size / 6..size / 2).await?;

@@ -1,4 +1,5 @@
-//! The operator commands override, hold, resume and stop, including repeated and outdated commands and crashes.
+//! The operator commands override, hold, resume and stop, including repeated and outdated commands
+//! and crashes.
 
 use crate::support::{customer, execution, happened, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -140,7 +141,8 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
     ensure!(ended.waiting == 0 && ended.outcome.as_deref() == Some("done"));
     let went = stages(&timeline(&client, &ann, "hand").await?);
     ensure!(went == ["one", "two", "three", "end"], "{went:?}");
-    // Resending a signal that was queued returns its original `held` receipt, marked as a duplicate.
+    // Resending a signal that was queued returns its original `held` receipt, marked as a
+    // duplicate.
     let again = send(&client, signal("a.up", &ann, "w0")).await?;
     ensure!(
         again.duplicate && again.parts.first().and_then(|p| p.fate.clone()) == Some(Fate::Held),
@@ -168,7 +170,8 @@ async fn a_stopped_execution_stays_stopped() -> Result<()> {
     ensure!(receipt.word() == "ended", "{receipt:?}");
     let error = client.resume(&there, &command("resume")).await;
     ensure!(error.as_ref().is_err_and(|e| e.code() == Code::Conflict), "{error:?}");
-    // Stopping an execution does not run its stage's exit actions, and does not affect other customers.
+    // Stopping an execution does not run its stage's exit actions, and does not affect other
+    // customers.
     ensure!(actions(&client, &ann).await? == ["stage/one/enter/0"]);
     ensure!(execution(&client, &bob, "hand").await?.status() == Status::Active);
     let unknown = client.hold(&latest(&customer("unknown"), "hand"), &command("x")).await;

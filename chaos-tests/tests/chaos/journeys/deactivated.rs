@@ -90,7 +90,8 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
     client.activate("steps", "story").await?;
     until_execution(&client, &ann, "steps", "goes on", |e| e.stage == "two").await?;
     until_execution(&client, &bob, "steps", "goes on", |e| e.stage == "two").await?;
-    // Queued inputs are processed in their original order: Ann's signal before her timer, and Bob's timer before his signal.
+    // Queued inputs are processed in their original order: Ann's signal before her timer, and Bob's
+    // timer before his signal.
     let went = stages(&timeline(&client, &bob, "steps").await?);
     ensure!(went == ["one", "late", "two"], "bob went {went:?}");
     let went = stages(&timeline(&client, &ann, "steps").await?);
@@ -228,7 +229,8 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
         publish(&client, JOURNEY).await?;
         let who = customer(&format!("c{round}"));
         if round == 0 {
-            // In the first round, enter before the race starts, so that at least one deletion is always refused.
+            // In the first round, enter before the race starts, so that at least one deletion is
+            // always refused.
             send(&client, signal("a.start", &who, "start")).await?;
         }
         let enters = async {

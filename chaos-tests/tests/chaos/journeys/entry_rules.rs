@@ -25,7 +25,8 @@ stages:
   - { stage: gone, end: left }
 ";
 
-/// Has these customers join at once, and returns how many start in `early`, start in `regular` and are refused.
+/// Has these customers join at once, and returns how many start in `early`, start in `regular` and
+/// are refused.
 async fn join(client: &Client, customers: Range<u32>) -> Result<[usize; 3]> {
     let fates = customers.map(async |n| {
         let joined = signal("web.joined", &customer(&format!("c{n}")), "joined");
@@ -163,7 +164,8 @@ async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported(
     ensure!(flows == [(2, 1), (1, 1)], "{before:?}");
     let finish = ["cluster", "upgrade", "--finish"];
     server.commands().ends(0, &finish).await?;
-    // After the upgrade, the replicas adopt the owner's transition counts through a log entry. That must not change the report.
+    // After the upgrade, the replicas adopt the owner's transition counts through a log entry. That
+    // must not change the report.
     let after = until("the counts are adopted", WHOLE, async || {
         let report = client.report("aufnahme", None).await?;
         Ok((report.positions != before.positions).then_some(report))

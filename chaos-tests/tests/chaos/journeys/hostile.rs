@@ -1,4 +1,5 @@
-//! Malformed and malicious journey definitions are refused with a line and a column, while the server keeps processing signals.
+//! Malformed and malicious journey definitions are refused with a line and a column, while the
+//! server keeps processing signals.
 
 use crate::support::{customer, execution, healthy, publish, send, signal};
 use anyhow::{Result, bail, ensure};
@@ -11,7 +12,8 @@ use std::time::{Duration, Instant};
 /// A valid start of a journey, to which the test cases append their stages.
 const AROUND: &str = "journey: j\nentry: [{ on: a.b }]\nstages:\n";
 
-/// Each case has an invalid definition, the line of its error (0 for any line), and a part of the message.
+/// Each case has an invalid definition, the line of its error (0 for any line), and a part of the
+/// message.
 fn cases() -> Vec<(String, u32, &'static str)> {
     let stage = |inside: &str| {
         format!("{AROUND}  - stage: x\n    {inside}\n  - {{ stage: y, end: done }}\n")
@@ -90,20 +92,23 @@ fn cases() -> Vec<(String, u32, &'static str)> {
     ]
 }
 
-/// Checks that both publishing and validation reject `text`, with an error at `line` that contains `says`.
+/// Checks that both publishing and validation reject `text`, with an error at `line` that contains
+/// `says`.
 async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<()> {
     let begun = Instant::now();
     let error = match client.publish(text, "story").await {
         Ok(published) => bail!("it was published: {published:?}"),
         Err(error) => error,
     };
-    // The limit is generous because a debug build is about twenty times slower than a release build.
+    // The limit is generous because a debug build is about twenty times slower than a release
+    // build.
     ensure!(begun.elapsed() < Duration::from_secs(15), "it took {:?}", begun.elapsed());
     ensure!(error.code() == Code::Invalid, "{error:?}");
     ensure!(error.to_string().len() < 10_000, "an answer too long to read");
     let mut there = false;
     for violation in error.violations() {
-        // The field has the form `text:LINE:COLUMN: path`. The last violation may instead say how many were omitted.
+        // The field has the form `text:LINE:COLUMN: path`. The last violation may instead say how
+        // many were omitted.
         let Some(place) = violation.field.strip_prefix("text:") else {
             ensure!(violation.description.ends_with("more"), "no place: {violation}");
             continue;

@@ -1,4 +1,5 @@
-//! The trigger `idle` on a real server: across a kill, a merge, an import, an erasure and a restore.
+//! The trigger `idle` on a real server: across a kill, a merge, an import, an erasure and a
+//! restore.
 
 use crate::privacy::erasure::erase;
 use crate::support::{customer, execution, now, publish, send, signal, until_execution};
@@ -21,7 +22,8 @@ stages:
 ";
 const PERIOD: i64 = 3_600_000_000;
 
-/// Sends a login, checks that it restarted the idle timer no earlier than `before`, and returns the timer's due time.
+/// Sends a login, checks that it restarted the idle timer no earlier than `before`, and returns the
+/// timer's due time.
 async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Result<i64> {
     send(client, signal("app.login", who, id)).await?;
     let timers = execution(client, who, "quiet").await?.timers;
@@ -75,8 +77,8 @@ async fn a_merge_counts_only_the_logins_that_pass_where() -> Result<()> {
         let timers = execution(&client, who, "quiet").await?.timers;
         Ok::<_, anyhow::Error>(timers.first().context("a timer")?.due)
     };
-    // The record keyed by `id` survives the merge. Ann's execution therefore stays in place, whereas Bo's moves from his device's
-    // record.
+    // The record keyed by `id` survives the merge. Ann's execution therefore stays in place,
+    // whereas Bo's moves from his device's record.
     for (name, in_journey) in [("ann", 0), ("bo", 1)] {
         let both = [customer(name), Identifier::new("device", name)];
         let inside = &both[in_journey];

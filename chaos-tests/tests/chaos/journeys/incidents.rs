@@ -1,4 +1,5 @@
-//! Operators can clear incidents manually, even on executions that have ended and been evicted from memory.
+//! Operators can clear incidents manually, even on executions that have ended and been evicted from
+//! memory.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Result, ensure};

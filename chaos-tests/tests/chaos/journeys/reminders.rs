@@ -64,7 +64,8 @@ fn next_round(execution: &Execution) -> Option<u32> {
     timer.map(|timer| timer.round)
 }
 
-/// Waits until reminder round `next` is scheduled and no email is pending. Returns the subjects that the customer has received.
+/// Waits until reminder round `next` is scheduled and no email is pending. Returns the subjects
+/// that the customer has received.
 async fn received(
     client: &Client,
     relay: &MailRelay,

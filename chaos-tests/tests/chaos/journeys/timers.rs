@@ -1,4 +1,5 @@
-//! Timers fire exactly once and never early, even if the server is killed between arming and firing.
+//! Timers fire exactly once and never early, even if the server is killed between arming and
+//! firing.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
@@ -16,7 +17,8 @@ use std::time::Duration;
 
 const SECOND: i64 = 1_000_000;
 
-/// Every kind of timer, as one journey each: some are due while the server is down, some after it is back.
+/// Every kind of timer, as one journey each: some are due while the server is down, some after it
+/// is back.
 const JOURNEYS: [(&str, &str); 8] = [
     (
         "delay",
@@ -78,7 +80,8 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         let who = customer(name);
         send(&client, signal(&format!("t.{name}"), &who, "start")).await?;
     }
-    // Add two customers whose timers must not move them: one leaves the stage, and the other sends the awaited signal.
+    // Add two customers whose timers must not move them: one leaves the stage, and the other sends
+    // the awaited signal.
     let left = customer("left");
     let opened = customer("opened");
     send(&client, signal("t.delay", &left, "start")).await?;
@@ -88,7 +91,8 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(1))?;
     server.again().await?;
-    // Let the last two seconds before each remaining timer pass in real time, so that one that fires early is caught.
+    // Let the last two seconds before each remaining timer pass in real time, so that one that
+    // fires early is caught.
     for _timer in 0..20 {
         let Some(due) = next_due(&client).await? else {
             break;
@@ -133,7 +137,8 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         let fired = timers_are_neither_lost_nor_early(&client, &who, name, clock.now()?).await?;
         let count = fired.len();
         match name {
-            // A repeating timer fires only once for all the rounds that it missed, and this one has at most four rounds.
+            // A repeating timer fires only once for all the rounds that it missed, and this one has
+            // at most four rounds.
             "rhythm" => ensure!((1..=4).contains(&count), "{name} fired {fired:?}"),
             "escalate" => ensure!(count == 2, "{name} fired {fired:?}"),
             _ => ensure!(count == 1, "{name} fired {fired:?}"),

@@ -69,7 +69,8 @@ async fn add_members(client: &Client, numbers: Range<usize>) -> Result<()> {
     added.buffer_unordered(64).try_collect().await
 }
 
-/// Adds members, and only then saves the audience and the template, so that the first command has to wait for the audience.
+/// Adds members, and only then saves the audience and the template, so that the first command has
+/// to wait for the audience.
 async fn prepare(client: &Client, members: usize) -> Result<()> {
     add_members(client, 0..members).await?;
     client.put_template("news", NEWS, None, "ann").await?;
@@ -257,7 +258,8 @@ async fn a_waiting_email_is_withdrawn_by_a_merge_with_someone_who_has_had_it() -
     }
     run(&cli, 0, &format!("{SEND} --at-most 4")).await?;
     until_news(client, "two wait", |_, c| (c.sent, c.entered) == (2, 4)).await?;
-    // The record with the pending email is the survivor in one merge, and is merged away in the other.
+    // The record with the pending email is the survivor in one merge, and is merged away in the
+    // other.
     for (from, into) in [(1, 0), (2, 3)].map(|(from, into)| (address(from), address(into))) {
         let merge = format!("customer merge email={from} --into email={into} --reason test");
         run(&cli, 0, &merge).await?;
@@ -303,7 +305,8 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
         (0..members).map(address).find(|to| !left.contains_key(to) && !reached.contains(to));
     ensure!(missed.is_none(), "{missed:?} got nothing");
     ensure!(counts.skipped > 0 && counts.sent + counts.skipped == members as u64, "{counts:?}");
-    // An email may be delivered twice with the same Message-ID. A second ID would mean that a member entered the broadcast twice.
+    // An email may be delivered twice with the same Message-ID. A second ID would mean that a
+    // member entered the broadcast twice.
     let messages: BTreeSet<String> = mails.iter().map(|mail| mail.header("Message-ID")).collect();
     ensure!(messages.len() == reached.len());
     let entries = client.batch(1).await?.counts.context("counts")?;

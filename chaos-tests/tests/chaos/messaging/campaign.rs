@@ -1,4 +1,5 @@
-//! A campaign through a slow relay on three nodes, while customers opt out or buy and an owner is killed.
+//! A campaign through a slow relay on three nodes, while customers opt out or buy and an owner is
+//! killed.
 
 use crate::support::mailing::with_relay;
 use crate::support::{chance, customer, publish, signal, until_execution};
@@ -60,7 +61,8 @@ async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_short_campaign_sends_nothing_after_an_acknowledged_opt_out_or_exit() -> Result<()> {
-    // More customers leave early than the nodes have connections, so some messages must be withheld.
+    // More customers leave early than the nodes have connections, so some messages must be
+    // withheld.
     run_campaign(200, 28).await
 }
 
@@ -71,8 +73,8 @@ async fn no_message_is_sent_after_an_acknowledged_opt_out_or_exit_and_all_others
     run_campaign(scaled(1_250), 0).await
 }
 
-/// Mails `count` customers, a quarter of whom leave. The first `early_leavers` do so before the relay
-/// accepts anything, and the rest race with their messages.
+/// Mails `count` customers, a quarter of whom leave. The first `early_leavers` do so before the
+/// relay accepts anything, and the rest race with their messages.
 async fn run_campaign(count: usize, early_leavers: usize) -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     relay.delay(Duration::from_millis(150));

@@ -1,4 +1,5 @@
-//! Email content and the ways to check it: previews, test sends, trial runs, tracked links and the development inbox.
+//! Email content and the ways to check it: previews, test sends, trial runs, tracked links and the
+//! development inbox.
 
 mod source;
 
@@ -81,7 +82,8 @@ async fn order(client: &Client, who: &str, order: &str) -> Result<()> {
     .map(drop)
 }
 
-/// An email's text and HTML parts, with the unsubscribe link replaced by the placeholder that previews use.
+/// An email's text and HTML parts, with the unsubscribe link replaced by the placeholder that
+/// previews use.
 fn parts(mail: &Mail) -> [String; 2] {
     let header = mail.header("List-Unsubscribe");
     let link = header.trim().trim_matches(['<', '>']);
@@ -114,7 +116,8 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
     ensure!(field("text") == expected, "{preview}");
     says(&server.http("/mail/preview").await?.1, "Nobody was unsubscribed")?;
 
-    // In a preview for a sample customer, missing values use their fallback. Those without one are reported.
+    // In a preview for a sample customer, missing values use their fallback. Those without one are
+    // reported.
     let sample = PreviewTemplateRequest {
         name: "thanks".into(),
         attributes: json!({ "name": null, "email": "a@example.org" }).to_string(),

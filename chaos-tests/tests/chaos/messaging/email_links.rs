@@ -1,4 +1,5 @@
-//! Which customer an email's tracking and unsubscribe links affect. Links from before an erasure must not recreate the customer.
+//! Which customer an email's tracking and unsubscribe links affect. Links from before an erasure
+//! must not recreate the customer.
 
 use crate::compatibility::upgrade::start_on_kept_with;
 use crate::privacy::erasure::is_refused;
@@ -24,7 +25,8 @@ stages: [{ stage: heard, end: done }]
 
 const CONTENT: &str = r#"subject: News, text: "Stop (unsubscribe:)", html: '<a href="https://example.org/a">A</a> <a href="unsubscribe:">Stop</a>'"#;
 
-/// Each case has a name, the email action's YAML, and whether the recipient's open and opt-out are attributed to the customer.
+/// Each case has a name, the email action's YAML, and whether the recipient's open and opt-out are
+/// attributed to the customer.
 const READERS: [(&str, &str, bool, bool); 6] = [
     ("own", "to: '{{ customer.email }}'", true, true),
     ("work", "to: '{{ customer.work_email }}'", true, true),
@@ -41,7 +43,8 @@ fn journey(name: &str, keys: &str) -> String {
     )
 }
 
-/// Starts on data from release 0.2.0 (feature level 8), so that emails initially use the old link format.
+/// Starts on data from release 0.2.0 (feature level 8), so that emails initially use the old link
+/// format.
 async fn open() -> Result<Shop> {
     let relay = MailRelay::listen(0).await?;
     let setup = with_relay(Setup::default(), &relay.url())

@@ -81,7 +81,8 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
 
     let gone = serde_json::json!({ "email": "gone@example.org", "name": "Gone" });
     send(&client, signed_up("gone", &gone)?).await?;
-    // The bounce signal is processed before the action's failure, so wait for both the stage and the incident.
+    // The bounce signal is processed before the action's failure, so wait for both the stage and
+    // the incident.
     until_execution(&client, &customer("gone"), "welcome", "is lost", |e| {
         e.stage == "lost" && e.incident.is_some()
     })
@@ -231,7 +232,8 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     let forged = link("c")?.replacen("/c/", "/u/", 1);
     ensure!(server.http(&forged).await?.0 == 404, "a link is another");
 
-    // A GET request, such as a link scanner's, must not unsubscribe anyone. The one-click POST does.
+    // A GET request, such as a link scanner's, must not unsubscribe anyone. The one-click POST
+    // does.
     ensure!(server.http(&link("u")?).await?.0 == 200);
     let bill = async |id: &str| -> Result<Vec<String>> {
         let before = relay.got().len();

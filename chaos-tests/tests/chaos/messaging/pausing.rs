@@ -65,7 +65,8 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     says(&run(&cli, 1, "sending discard --yes").await?, "no pause")?;
     says(&run(&cli, 1, "sending pause --workspace defualt").await?, "no workspace")?;
 
-    // Ann's email is in progress but can still be cancelled. The other emails are queued, and a call is waiting for a worker.
+    // Ann's email is in progress but can still be cancelled. The other emails are queued, and a
+    // call is waiting for a worker.
     shop.relay.stall(Some(Step::Recipient));
     shop.start("shop.news", "ann").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;
@@ -120,7 +121,8 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     all_settled(&copy.client()?).await?;
     ensure!(shop.subjects("dan@example.org").len() == 1);
 
-    // Waiting messages can still be discarded after a merge, a migration or a hold. An erasure deletes them.
+    // Waiting messages can still be discarded after a merge, a migration or a hold. An erasure
+    // deletes them.
     run(&cli, 0, "identity put id").await?;
     run(&cli, 0, "sending pause").await?;
     let client = copy.client()?;
@@ -207,7 +209,8 @@ async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() 
     let subjects = Vec::from_iter(shop.relay.got().iter().map(|mail| mail.header("Subject")));
     ensure!(subjects == ["Welcome", "Reminder"], "{subjects:?}");
 
-    // Cat is merged while her email is queued behind Bob's. The pause must still take it out of the queue.
+    // Cat is merged while her email is queued behind Bob's. The pause must still take it out of the
+    // queue.
     shop.relay.stall(Some(Step::End));
     shop.start("shop.news", "bob").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;

@@ -1,4 +1,5 @@
-//! A template that exceeds the rendering budget fails only its own message, and values cannot inject headers.
+//! A template that exceeds the rendering budget fails only its own message, and values cannot
+//! inject headers.
 
 use crate::support::mailing::{Shop, eventually};
 use crate::support::{publish, says};

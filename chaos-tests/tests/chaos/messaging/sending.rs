@@ -1,4 +1,5 @@
-//! The checks made just before a message is sent: exits, holds and quiet hours, for email, other channels and mail to staff.
+//! The checks made just before a message is sent: exits, holds and quiet hours, for email, other
+//! channels and mail to staff.
 
 use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::{customer, execution, publish, says, until_execution};
@@ -160,8 +161,8 @@ async fn a_purchase_during_a_hold_withdraws_the_paused_reminder() -> Result<()> 
     eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
     let ann = latest(&customer("ann"), "cart");
     shop.client.hold(&ann, &Command::new("cy", "test")).await?;
-    // Queued signals are processed one at a time after the resume. A long queue gives the reminder a chance to wrongly overtake
-    // the purchase.
+    // Queued signals are processed one at a time after the resume. A long queue gives the reminder
+    // a chance to wrongly overtake the purchase.
     for _ in 0..30 {
         shop.start("shop.looked", "ann").await?;
     }

@@ -1,4 +1,5 @@
-//! A template is in use for as long as a journey can still send it, and its earlier revisions can be restored.
+//! A template is in use for as long as a journey can still send it, and its earlier revisions can
+//! be restored.
 
 use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -45,12 +46,14 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     ensure!(versions("old").await?.is_empty());
 
     says(&cli.ends(1, &["template", "delete", "old"]).await?, "needed by 1 waiting email")?;
-    // Some of these deadlines expire during the search for pending emails. An incomplete search must not allow the deletion.
+    // Some of these deadlines expire during the search for pending emails. An incomplete search
+    // must not allow the deletion.
     for millis in 1..=40 {
         let hurried = client.with_deadline(Duration::from_millis(millis));
         ensure!(hurried.delete_template("old", "test").await.is_err());
     }
-    // After a restart, the search must also find the email in a customer record that has not been decoded yet.
+    // After a restart, the search must also find the email in a customer record that has not been
+    // decoded yet.
     server.stop().await?;
     server.again().await?;
     let client = server.client()?;

@@ -145,7 +145,8 @@ async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Resu
         r#"sojourn_alert_firing{kind="stalled",subject="trial/waiting",workspace="default"} 1"#,
     )?;
 
-    // Test a restore too. It loads every customer from a checkpoint, whereas a restart might just replay the log.
+    // Test a restore too. It loads every customer from a checkpoint, whereas a restart might just
+    // replay the log.
     let place = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
     let (copy, _) = restored(&place, Setup::default()).await?;
@@ -183,7 +184,8 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
     let crm = MockApi::start(move |_| (answer.load(Ordering::SeqCst), Value::Null)).await?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    // With an hour of backoff, the node makes no new attempt after its restart, and the alert must persist without one.
+    // With an hour of backoff, the node makes no new attempt after its restart, and the alert must
+    // persist without one.
     let endpoint = Endpoint {
         name: "crm".into(),
         url: crm.url.clone(),

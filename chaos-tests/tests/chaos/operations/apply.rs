@@ -1,4 +1,5 @@
-//! `apply` and `pull`. One invalid file prevents all changes, and state that the files do not describe is preserved.
+//! `apply` and `pull`. One invalid file prevents all changes, and state that the files do not
+//! describe is preserved.
 
 use crate::support::guarded::Guarded;
 use crate::support::mock_api::{Bench, Files, MockApi};
@@ -180,7 +181,8 @@ async fn a_checkout_on_windows_changes_nothing(bench: &Bench) -> Result<()> {
     Ok(())
 }
 
-/// `endpoint put`, `hook put` and `integration add` keep each other's settings, and `pull` has them all.
+/// `endpoint put`, `hook put` and `integration add` keep each other's settings, and `pull` has them
+/// all.
 async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
     let url = "http://127.0.0.1:9";
     let secrets = "--credential token=token --credential webhook_secret=webhook_secret";

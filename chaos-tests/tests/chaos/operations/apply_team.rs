@@ -1,4 +1,5 @@
-//! `apply` in a team: changes made elsewhere, values that differ per workspace, and templates that several versions share.
+//! `apply` in a team: changes made elsewhere, values that differ per workspace, and templates that
+//! several versions share.
 
 use super::apply::{edit, pull, write_directory};
 use crate::support::guarded::Guarded;
@@ -7,7 +8,8 @@ use crate::support::{customer, says, send, signal};
 use anyhow::{Result, ensure};
 use std::collections::BTreeSet;
 
-/// A change that Mia makes to each kind of object, and the drift that it causes. `@` is a copy of the directory.
+/// A change that Mia makes to each kind of object, and the drift that it causes. `@` is a copy of
+/// the directory.
 #[rustfmt::skip]
 const EDITS: &[(&str, &str)] = &[
     ("workspace update default --time-zone UTC", "changed workspace time_zone"),

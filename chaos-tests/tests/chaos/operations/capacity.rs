@@ -70,7 +70,8 @@ fn time(n: usize) -> i64 {
     1_600_000_000_000_000 + n as i64 * 61_234_567
 }
 
-/// One entry in ten is a phone number, one is an erased customer's, and two are bounces with the relay's reply.
+/// One entry in ten is a phone number, one is an erased customer's, and two are bounces with the
+/// relay's reply.
 fn suppression(n: usize) -> Suppression {
     let email = format!("{}@example.com", &random_hex("address", n)[..14]);
     let bounce = "550 5.1.1 The recipient's mailbox does not exist";
@@ -90,7 +91,8 @@ fn suppression(n: usize) -> Suppression {
     }
 }
 
-/// A completed erasure of two records and one address, in a cluster of three nodes with one backup location.
+/// A completed erasure of two records and one address, in a cluster of three nodes with one backup
+/// location.
 fn erasure(n: usize, cluster: &str) -> stored::Erasure {
     let at = time(n);
     let node = |node| stored::ErasureNode {
@@ -124,7 +126,8 @@ fn erasure(n: usize, cluster: &str) -> stored::Erasure {
     }
 }
 
-/// Adds the entries to a stopped node's log, because erasing that many customers through the API would take hours.
+/// Adds the entries to a stopped node's log, because erasing that many customers through the API
+/// would take hours.
 async fn fill(dir: PathBuf) -> Result<()> {
     let history = Store::open(&dir.join("history"))?;
     let machine = Arc::new(CatalogMachine::new(Arc::new(history)));
@@ -155,7 +158,8 @@ async fn fill(dir: PathBuf) -> Result<()> {
     Ok(())
 }
 
-/// Starts the node and waits until it has loaded its catalog, which can take minutes in a debug build.
+/// Starts the node and waits until it has loaded its catalog, which can take minutes in a debug
+/// build.
 async fn start(server: &mut Server) -> Result<()> {
     server.launch()?;
     until("the catalog is loaded", patience(), async || {

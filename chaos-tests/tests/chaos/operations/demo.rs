@@ -1,4 +1,5 @@
-//! `sojourn demo` loads a sample company through the engine, keeps generating activity, and never changes a user's own data.
+//! `sojourn demo` loads a sample company through the engine, keeps generating activity, and never
+//! changes a user's own data.
 
 use crate::support::says;
 use anyhow::{Result, ensure};

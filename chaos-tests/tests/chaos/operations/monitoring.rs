@@ -1,4 +1,5 @@
-//! The metrics show slow requests, late timers and stuck queues, and every metric that the alert rules use exists.
+//! The metrics show slow requests, late timers and stuck queues, and every metric that the alert
+//! rules use exists.
 
 use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};

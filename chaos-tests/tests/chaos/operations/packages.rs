@@ -1,4 +1,5 @@
-//! The Debian package and the container image, as far as they run without systemd and a container engine.
+//! The Debian package and the container image, as far as they run without systemd and a container
+//! engine.
 
 use crate::access::tls::JOURNEY;
 use crate::support::certificates::{exits, text, works};
@@ -152,7 +153,8 @@ async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     let script = text(&binary::workspace().join("packaging/image/root.sh"));
     let binary = text(binary::sojourn()?);
     let directory = text(root.path());
-    // Without `chown`, the files belong to the current user, who is mapped to user 10001 in the namespace.
+    // Without `chown`, the files belong to the current user, who is mapped to user 10001 in the
+    // namespace.
     let mut assemble = command("fakeroot", &[&script, &binary, &directory]);
     assemble.env("FAKEROOTDONTTRYCHOWN", "1");
     exits(0, assemble).await?;

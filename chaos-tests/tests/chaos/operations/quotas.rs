@@ -105,7 +105,8 @@ async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Res
     let why = "execution why --journey order --customer id=bob".split(' ');
     let why = cli.json(&why.collect::<Vec<_>>()).await?;
     says(&why["quota"].to_string(), "5 moves per day")?;
-    // The quota on moves does not block entries. Cy pays before his timer is due, and Di pays after hers.
+    // The quota on moves does not block entries. Cy pays before his timer is due, and Di pays after
+    // hers.
     for who in ["cy", "di"] {
         ensure!(!is_held(&step(&client, "placed", who).await?));
     }
@@ -197,7 +198,8 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     for name in STEPS {
         step(&client, name, "ada").await?;
     }
-    // Ada's queued signals will end her first execution. Her second order would be lost in that queue, so it must be rejected.
+    // Ada's queued signals will end her first execution. Her second order would be lost in that
+    // queue, so it must be rejected.
     let second = order("placed", "ada").id("second");
     says(&turned_away(&client, second.clone()).await?, "overloaded: quota")?;
 
@@ -205,7 +207,8 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     let large = |name: &str| order(name, "bob").data(&json!({ "text": "x".repeat(150_000) }));
     ensure!(is_held(&send(&client, large("paid")?).await?));
     says(&turned_away(&client, large("shipped")?).await?, "overloaded: quota")?;
-    // This small signal would fit in the queue, but must not overtake the one that was just rejected.
+    // This small signal would fit in the queue, but must not overtake the one that was just
+    // rejected.
     says(&turned_away(&client, order("delivered", "bob")).await?, "overloaded: quota")?;
     opt_out(&client, "bob").await?;
 

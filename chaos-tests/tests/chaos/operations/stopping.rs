@@ -1,4 +1,5 @@
-//! Graceful shutdown: requests in flight are answered and the next start is fast. A data directory admits only one server.
+//! Graceful shutdown: requests in flight are answered and the next start is fast. A data directory
+//! admits only one server.
 
 use crate::support::{customer, publish, signal};
 use anyhow::{Context, Result, ensure};
@@ -74,7 +75,8 @@ async fn a_second_server_on_the_same_folder_is_refused() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_starting_node_is_alive_and_can_be_stopped() -> Result<()> {
     let mut addresses = Addresses::free();
-    // Choose the port in advance, because the server prints its addresses only after it has started.
+    // Choose the port in advance, because the server prints its addresses only after it has
+    // started.
     addresses.http = std::net::TcpListener::bind(addresses.http)?.local_addr()?;
     let setup = Setup {
         // Nothing listens at this seed address, so the node keeps trying to join.

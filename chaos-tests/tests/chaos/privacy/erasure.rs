@@ -16,8 +16,8 @@ use sojourn_client::{Client, Outcome, Read, Signal};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Markers that occur only in Ada's data. No four-character sequence repeats, so LZ4 stores them literally and a byte search
-/// finds them.
+/// Markers that occur only in Ada's data. No four-character sequence repeats, so LZ4 stores them
+/// literally and a byte search finds them.
 pub const WORDS: [&str; 7] = [
     "qzk7w3vxj9",
     "mh4yp8drf2",
@@ -68,8 +68,9 @@ pub async fn open_shop(client: &Client, cli: &Cli, crm: &Hook) -> Result<()> {
     publish(client, SHOP).await
 }
 
-/// Gives Ada three identifiers, an ended and an active execution, a task, a pending webhook, an unmatched signal, a suppressed
-/// address and an identity conflict with Bob. Returns two of her signals, one of which has an event time.
+/// Gives Ada three identifiers, an ended and an active execution, a task, a pending webhook, an
+/// unmatched signal, a suppressed address and an identity conflict with Bob. Returns two of her
+/// signals, one of which has an event time.
 pub async fn meet_ada(client: &Client, cli: &Cli) -> Result<[Signal; 2]> {
     let data = json!({ "page": WORDS[3] });
     send(client, signal("shop.opened", "1", ADA_VISITOR).data(&data)?).await?;
@@ -160,7 +161,8 @@ pub fn disk_is_clean(server: &Server, chunks: &[Vec<u8>]) -> Result<()> {
     Ok(())
 }
 
-/// Sends `shop.opened` for one new customer after another until `stop` is set, and returns their number.
+/// Sends `shop.opened` for one new customer after another until `stop` is set, and returns their
+/// number.
 async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
     let mut count = 0;
     while !stop.load(Ordering::Relaxed) {
@@ -192,7 +194,8 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
     let place = cluster.node(0).scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
 
-    // Make the third node fetch Ada's example values from its peers' signal catalogues, in case it owns none of her records.
+    // Make the third node fetch Ada's example values from its peers' signal catalogues, in case it
+    // owns none of her records.
     let third = cluster.node(2).commands();
     until("its signal catalogue shows her", WHOLE, async || {
         let types = third.ends(0, &["signal", "types", "--json"]).await?;

@@ -61,8 +61,8 @@ member=8 email=ed@example.org {"work_email":"office@example.org"}
 user=1 account=acme card=77 {"country":"NL"}
 user=2 account=acme {"city":"Delft"}"#;
 
-/// Each line has an identifier, followed by the records that belong to that person, those that might, and those that only mention
-/// them.
+/// Each line has an identifier, followed by the records that belong to that person, those that
+/// might, and those that only mention them.
 const MATCHES: &str =
     "email=Ann@Example.org|order=1 order=2 order=3|order=4 order=5 order=6|lead=1 lead=2 lead=3
 phone=+31612345678|caller=1 caller=2 caller=3|caller=4|
@@ -169,12 +169,14 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
         ensure!(found.is_err_and(|error| error.is_not_found()) == is_erased, "{key}");
     }
 
-    // After one of two people with a shared address is erased, the other must remain only a possible match.
+    // After one of two people with a shared address is erased, the other must remain only a
+    // possible match.
     erase(&shop, "member=1").await?;
     let found = erase(&shop, "email=home@example.org --dry-run").await?;
     ensure!(keys(&found, "possible") == "member=2", "{found}");
 
-    // Their different CRM IDs show that these are two people. Repeating the erasure must not erase the second.
+    // Their different CRM IDs show that these are two people. Repeating the erasure must not erase
+    // the second.
     link_identifiers(client).await?;
     for couple in ["crm=1 email=us@example.org", "crm=2 email=us@example.org"] {
         send(client, signal("shop.ordered", couple, couple)).await?;

@@ -1,6 +1,8 @@
-//! Plants a marker in a customer's details, lets every feature copy it, and looks for it after the erasure.
+//! Plants a marker in a customer's details, lets every feature copy it, and looks for it after the
+//! erasure.
 //!
-//! Nothing is exempted. The test only avoids what `docs/customers/privacy.md` lists under "What stays", such as `log` actions.
+//! Nothing is exempted. The test only avoids what `docs/customers/privacy.md` lists under "What
+//! stays", such as `log` actions.
 
 use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::privacy::erasure_by_address::run;
@@ -96,7 +98,8 @@ signal send sale.counted --customer crm=MARK --data {"deal":"MARK"}
 signal send sale.refused --customer crm=MARK --data {"deal":"MARK","email":"refused.MARK@example.org"}
 customer export crm=MARK"#;
 
-/// The read commands that need arguments or use streams. The test discovers all other reads from the OpenAPI document.
+/// The read commands that need arguments or use streams. The test discovers all other reads from
+/// the OpenAPI document.
 const COMMANDS: &str = "hook show form
 signal unmatched --journey sale
 path customers --variable deal=signal.data.deal
@@ -111,7 +114,8 @@ export merges
 alert list --all
 audit export --all";
 
-/// The reads that must show the marker before the erasure, so that the test cannot pass by planting nothing.
+/// The reads that must show the marker before the erasure, so that the test cannot pass by planting
+/// nothing.
 const PLANTED: &str = "customers/list,executions/list,tasks/list,suppressions/list,journeys/list-endpoints,\
     cluster/get-status,signal-catalogue/list-types,signal-catalogue/list-recent,hook show,path customers,batch results,\
     export signals,export executions,export merges";

@@ -1,4 +1,5 @@
-//! Export, erasure and verification agree on which records belong to a person, and leave other people's alone.
+//! Export, erasure and verification agree on which records belong to a person, and leave other
+//! people's alone.
 
 use crate::compatibility::upgrade::start_on_kept;
 use crate::customers::merges::{link_identifiers, signal, who};
@@ -63,8 +64,8 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
         run(&shop, 0, &format!("customer show member={member}")).await?;
     }
 
-    // After a member is erased, their address still counts as shared with the other member. Erasing an order does not make an
-    // address count as shared.
+    // After a member is erased, their address still counts as shared with the other member. Erasing
+    // an order does not make an address count as shared.
     let receipt = erase(&shop, "member=5 --now").await?;
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify email=flat@example.org");
@@ -103,7 +104,8 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     erase(&shop, &format!("{home} --all")).await?;
     run(&shop, 1, "customer show member=2").await?;
 
-    // With linking, each order belongs to its own CRM contact, until a merge shows that the two contacts are one person.
+    // With linking, each order belongs to its own CRM contact, until a merge shows that the two
+    // contacts are one person.
     link_identifiers(client).await?;
     for key in ["crm=1", "crm=2", "order=3 crm=1", "order=4 crm=2"] {
         send(client, signal("shop.ordered", key, &format!("{key} email=us@example.org"))).await?;

@@ -1,5 +1,5 @@
-//! Measures what an erasure rewrites, and whether disk and memory level off under a retention period. `SOJOURN_LOAD`
-//! multiplies the amount of history, and `--nocapture` shows the figures.
+//! Measures what an erasure rewrites, and whether disk and memory level off under a retention
+//! period. `SOJOURN_LOAD` multiplies the amount of history, and `--nocapture` shows the figures.
 
 use super::erasure::{erase, is_complete, until_receipt};
 use crate::journeys::batches::words;
@@ -55,7 +55,8 @@ async fn fill(
     stream::iter(each).buffer_unordered(32).try_collect().await
 }
 
-/// The table files under a directory. Journals and the Raft log are left out, because their size is fixed.
+/// The table files under a directory. Journals and the Raft log are left out, because their size is
+/// fixed.
 fn tables(path: &Path) -> Vec<PathBuf> {
     match std::fs::read_dir(path) {
         Ok(entries) => entries.flatten().flat_map(|entry| tables(&entry.path())).collect(),
@@ -78,7 +79,8 @@ fn counter(server: &Server, file: &str, name: &str) -> Result<u64> {
     Ok(value.context("the counter")?.parse()?)
 }
 
-/// The megabytes that the server has written: in total, and by the store's background compaction thread.
+/// The megabytes that the server has written: in total, and by the store's background compaction
+/// thread.
 fn written_so_far(server: &Server) -> Result<[u64; 2]> {
     let mut routine = 0;
     for thread in
@@ -146,7 +148,8 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
     let cli = server.commands();
     publish(&client, ORDERS).await?;
     fill(&client, "shop.order", 0..scaled(8_400), 1_000, 60_000).await?;
-    // The first purge also writes the history that was still waiting for a checkpoint or a compaction.
+    // The first purge also writes the history that was still waiting for a checkpoint or a
+    // compaction.
     let mut written = 0;
     for who in ["id=c1", "id=c2"] {
         let before = written_so_far(&server)?;
@@ -163,7 +166,8 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
             table_bytes(&server.data()) / MB
         );
     }
-    // Allow five files of about 70 MB: a journal, one table in each of three levels, and one as a margin.
+    // Allow five files of about 70 MB: a journal, one table in each of three levels, and one as a
+    // margin.
     ensure!(written < 5 * 70, "{written} MB");
     Ok(())
 }

@@ -61,8 +61,8 @@ async fn next_run(cli: &Cli, previous: &Value) -> Result<Value> {
     .await
 }
 
-/// Shortens the retention period, and makes customers active again after they have been selected for erasure. Pausing the shards
-/// as if for a backup delays the erasure until then.
+/// Shortens the retention period, and makes customers active again after they have been selected
+/// for erasure. Pausing the shards as if for a backup delays the erasure until then.
 async fn shorten_while_customers_return(client: &Client) -> Result<()> {
     let code = client.preview_retention(2).await?.confirmation;
     let shards = 0..client.cluster_status().await?.shards.len() as u32;
@@ -182,8 +182,8 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
         "{rows}"
     );
 
-    // An opt-out survives its customer's erasure. One that arrives afterwards suppresses only that customer's address, not others
-    // from the same batch.
+    // An opt-out survives its customer's erasure. One that arrives afterwards suppresses only that
+    // customer's address, not others from the same batch.
     send(
         &client,
         signal("shop.seen", "bye", "crm=c7").attributes(&json!({ "unsubscribed": true }))?,
@@ -214,7 +214,8 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
     let code = copy_client.preview_retention(3).await?.confirmation;
     ensure!(!copy_client.set_retention(3, &code, "test").await?.paused);
 
-    // A delayed signal recreates an erased customer, unless its event time is before the retention cutoff.
+    // A delayed signal recreates an erased customer, unless its event time is before the retention
+    // cutoff.
     let cutoff = receipts.first().and_then(|receipt| receipt.inactive_before);
     let cutoff = cutoff.context("a cutoff")?;
     let order = |id, at| {

@@ -1,4 +1,5 @@
-//! Export and erasure on one node: what an export holds, what follows an erasure, and what is refused.
+//! Export and erasure on one node: what an export holds, what follows an erasure, and what is
+//! refused.
 
 use crate::consent::restores::logged;
 use crate::customers::merges::{link_identifiers, signal, who};
@@ -34,8 +35,8 @@ async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> 
     let cli = server.commands();
     open_shop(&client, &cli, &crm).await?;
     meet_ada(&client, &cli).await?;
-    // These signals fill several pages of the export. Parsing would change `1.2500e0`, so it shows whether the data is exported
-    // verbatim.
+    // These signals fill several pages of the export. Parsing would change `1.2500e0`, so it shows
+    // whether the data is exported verbatim.
     let large = format!("{{\"n\": 1.2500e0,\n\"text\": \"{}\"}}", "x".repeat(200_000));
     for id in 0..8 {
         let signal = signal("shop.seen", &format!("large-{id}"), ADA);
@@ -130,7 +131,8 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     let unmounted = server.scratch().join("unmounted");
     let name = place.display().to_string();
     let older = cli.json(&["backup", "now", "--to", &name]).await?;
-    // Wait for the consent log, because a write in progress would recreate the directory after the rename.
+    // Wait for the consent log, because a write in progress would recreate the directory after the
+    // rename.
     logged(&server).await?;
     std::fs::rename(&place, &unmounted)?;
 

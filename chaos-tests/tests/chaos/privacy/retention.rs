@@ -1,4 +1,5 @@
-//! Expired history is deleted from every replica and from restores, while the state that journeys need is kept.
+//! Expired history is deleted from every replica and from restores, while the state that journeys
+//! need is kept.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -60,8 +61,8 @@ async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -
     cluster.again(2).await?;
     cluster.verify().await?;
 
-    // The first backup has the start of Ann's execution, and this incremental one has its expiry. Neither has the event that
-    // ended it.
+    // The first backup has the start of Ann's execution, and this incremental one has its expiry.
+    // Neither has the event that ended it.
     let backup = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
     ensure!(backup["full"] == false, "{backup}");
     let (mut new, _) = restored(&place, Setup::default()).await?;

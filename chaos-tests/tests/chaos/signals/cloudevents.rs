@@ -1,4 +1,5 @@
-//! `POST /events` against the CloudEvents specification: numbers, headers, ids, data and status codes.
+//! `POST /events` against the CloudEvents specification: numbers, headers, ids, data and status
+//! codes.
 
 use crate::support::{publish, says, until_execution};
 use anyhow::{Result, ensure};

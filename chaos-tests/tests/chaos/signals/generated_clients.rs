@@ -1,4 +1,5 @@
-//! What a client that is generated from the schemas can do without an SDK. `.ci/slow recipes` tries other languages.
+//! What a client that is generated from the schemas can do without an SDK. `.ci/slow recipes` tries
+//! other languages.
 
 use crate::support::guarded::Guarded;
 use crate::support::{publish, says};
@@ -13,7 +14,8 @@ use tonic::{Code, Request};
 
 const COUNTER: &str = include_str!("../../../../client/tests/sdk/counter.yaml");
 
-/// A generated gRPC client that compresses its requests and relies on its token to select the workspace.
+/// A generated gRPC client that compresses its requests and relies on its token to select the
+/// workspace.
 struct Shop {
     guarded: Guarded,
     token: String,

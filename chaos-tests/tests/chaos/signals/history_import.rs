@@ -1,4 +1,5 @@
-//! `signal import --history` rebuilds state without acting on the past, and an ordinary import warns before it does.
+//! `signal import --history` rebuilds state without acting on the past, and an ordinary import
+//! warns before it does.
 
 use crate::compatibility::upgrade::start_on_kept;
 use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
@@ -74,7 +75,8 @@ fn import<'a>(args: &[&'a str]) -> Vec<&'a str> {
     ["signal", "import"].into_iter().chain(args.iter().copied()).chain(MAPPING.split(' ')).collect()
 }
 
-/// Waits until the relay has the expected messages, each written as `customer subject`, and checks that it has no others.
+/// Waits until the relay has the expected messages, each written as `customer subject`, and checks
+/// that it has no others.
 async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
     let found = until("the messages arrive", PATIENCE, async || {
         let mut got: Vec<String> = relay
@@ -174,7 +176,8 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
     send(&client, row("shop.paid", "held", old + 8 * DAY, History::Last)?).await?;
     server.crash().await?;
 
-    // Once this live email has arrived, the scheduler has run, and would have sent any emails that the import wrongly caused.
+    // Once this live email has arrived, the scheduler has run, and would have sent any emails that
+    // the import wrongly caused.
     send(&client, signal("shop.paid", &customer("returned"), "today")).await?;
     expect_mail(&relay, &["returned Thanks"]).await?;
     let returned = execution(&client, &customer("returned"), "trial").await?;

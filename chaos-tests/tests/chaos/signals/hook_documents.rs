@@ -65,7 +65,8 @@ async fn a_batch_keeps_its_good_events_and_lists_the_others() -> Result<()> {
     let retry = post(&url, &[], &batch).await?.with_status(200)?.json();
     ensure!(retry["counts"]["duplicate"] == 2, "{retry}");
 
-    // This request has more events than fit in one internal batch, and more than the hook's rate limit allows per second.
+    // This request has more events than fit in one internal batch, and more than the hook's rate
+    // limit allows per second.
     let events = (0..1_200).map(|n| json!({ "id": n, "event": "sent", "crm": n % 50 }));
     let large = json!({ "events": events.collect::<Vec<_>>() });
     let url =

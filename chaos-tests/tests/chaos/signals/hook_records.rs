@@ -1,4 +1,5 @@
-//! Hook events that identify their customer only through a vendor's record, such as an order, and the replay of dropped events.
+//! Hook events that identify their customer only through a vendor's record, such as an order, and
+//! the replay of dropped events.
 
 use crate::consent::restores::{backup, restore};
 use crate::support::senders::{post, put_hook, received};
@@ -89,8 +90,8 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     };
     let refund = |id: u32, order: Value, seconds: i64| json!({ "type": "refund", "id": id, "order": order, "at": start + seconds });
 
-    // The refund arrives twice before its order, and must survive a restart of every node. Order 17 from another hook must not
-    // match it.
+    // The refund arrives twice before its order, and must survive a restart of every node. Order 17
+    // from another hook must not match it.
     let early = refund(1, json!("17"), 10);
     expect(&shop, json!([early, early]), json!({ "waiting": 2 })).await?;
     expect(&other, order(1, "cy", 17, 0), json!({ "accepted": 1 })).await?;
@@ -106,7 +107,8 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     keeps(&cli, "shop", 0, 0).await?;
     reaches(&client, "ann", "one").await?;
 
-    // After the order is reassigned to Bob, new events go to him, but a resent earlier event is still a duplicate.
+    // After the order is reassigned to Bob, new events go to him, but a resent earlier event is
+    // still a duplicate.
     let reassigned = json!([refund(3, json!(17), 30), order(4, "bob", 17, 20)]);
     expect(&urls[2], reassigned, json!({ "accepted": 2 })).await?;
     for url in &urls {
@@ -114,7 +116,8 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     }
     reaches(&client, "bob", "one").await?;
 
-    // A deal remains a separate customer, and each of its current contacts gets a copy of its events.
+    // A deal remains a separate customer, and each of its current contacts gets a copy of its
+    // events.
     let contact = |id: u32, name: &str, left: bool, seconds: i64| {
         let email = format!("{name}@example.org");
         json!({ "type": "contact", "id": id, "email": email, "joined": 5, "left": left, "at": start + seconds })
@@ -233,8 +236,8 @@ async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<(
     let replay = ["hook", "replay", "shop"];
     says(&cli.ends(1, &replay).await?, "0 delivered, 0 skipped, 3 still failing")?;
 
-    // The fix also changes the signal type, so deduplication would not catch Ann's event. The replay must resend only the items
-    // that failed.
+    // The fix also changes the signal type, so deduplication would not catch Ann's event. The
+    // replay must resend only the items that failed.
     let fixed = document("[body.events, body.items]", "[item.email, item.mail]", "shop.order");
     put_document(&server, "shop", &fixed, "--secret-env TOKEN").await?;
     let tried = cli.ends(1, &["hook", "replay", "shop", "--dry-run"]).await?;

@@ -1,5 +1,5 @@
-//! Public-key signatures, tokens, Basic authentication and Amazon SNS. Python's `cryptography` makes the public-key
-//! signatures.
+//! Public-key signatures, tokens, Basic authentication and Amazon SNS. Python's `cryptography`
+//! makes the public-key signatures.
 
 use crate::signals::preset_sequences::{KeyHost, TOPIC};
 use crate::support::mock_api::{Bench, MockApi};

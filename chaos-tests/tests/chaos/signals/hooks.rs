@@ -1,4 +1,5 @@
-//! Signals over HTTP: CloudEvents in binary, structured and batch mode, and arbitrary payloads sent to hooks.
+//! Signals over HTTP: CloudEvents in binary, structured and batch mode, and arbitrary payloads sent
+//! to hooks.
 
 use crate::support::{customer, json as printed, publish, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -135,7 +136,8 @@ async fn events_come_in_three_forms_at_any_node_and_count_once() -> Result<()> {
     ensure!(answer.status == 200 && answer.body.contains("moved"), "{answer:?}");
     until_execution(&client, &customer("c8"), "shop", "has read it", |e| e.stage == "read").await?;
 
-    // A hook created on one node works on all of them, and lists the deliveries that any node received.
+    // A hook created on one node works on all of them, and lists the deliveries that any node
+    // received.
     let hook = Hook {
         name: "any".into(),
         r#type: "shop.seen".into(),

@@ -18,7 +18,8 @@ pub fn identifier(name: &str, value: &str) -> v1::Identifier {
     v1::Identifier { name: name.into(), value: value.into() }
 }
 
-/// A case's name, a function that corrupts a valid signal, the field that the error must name, and a part of its message.
+/// A case's name, a function that corrupts a valid signal, the field that the error must name, and
+/// a part of its message.
 pub type Case = (&'static str, Box<dyn Fn(&mut v1::Signal)>, &'static str, &'static str);
 
 fn data(name: &'static str, json: impl Into<Bytes>, says: &'static str) -> Case {

@@ -1,4 +1,5 @@
-//! Invalid and malicious signals. Each gets an error that names the field, changes nothing and leaves the server healthy.
+//! Invalid and malicious signals. Each gets an error that names the field, changes nothing and
+//! leaves the server healthy.
 
 use crate::signals::hostile_cases::{cases, honest};
 use crate::support::{customer, execution, healthy, publish, send, signal};
@@ -26,7 +27,8 @@ stages:
     transitions: [{ to: one, on: h.back }]
 "#;
 
-/// Starts a server with one customer in the stage `one`. Also returns an SDK client and a raw channel.
+/// Starts a server with one customer in the stage `one`. Also returns an SDK client and a raw
+/// channel.
 pub async fn begun() -> Result<(Server, Client, Channel)> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
@@ -36,7 +38,8 @@ pub async fn begun() -> Result<(Server, Client, Channel)> {
     Ok((server, client, channel))
 }
 
-/// Checks that a status is `INVALID_ARGUMENT`, and returns its description of the problem with `field`.
+/// Checks that a status is `INVALID_ARGUMENT`, and returns its description of the problem with
+/// `field`.
 pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
     ensure!(
         status.code() == tonic::Code::InvalidArgument,
@@ -292,7 +295,8 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
     let (mut server, client, _) = begun().await?;
-    // These cover composed and decomposed accents, surrounding whitespace, right-to-left text and joined emoji.
+    // These cover composed and decomposed accents, surrounding whitespace, right-to-left text and
+    // joined emoji.
     for (n, (written, also)) in [
         ("Zo\u{eb}", "  Zoe\u{308}\u{2003}"),
         ("\u{1e69}", "s\u{307}\u{323}"),

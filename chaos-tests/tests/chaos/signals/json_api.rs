@@ -1,4 +1,5 @@
-//! The JSON API: its encoding, its errors, its permissions, and the examples in docs/reference/api.md.
+//! The JSON API: its encoding, its errors, its permissions, and the examples in
+//! docs/reference/api.md.
 
 use crate::support::guarded::Guarded;
 use crate::support::{publish, says};
@@ -159,9 +160,11 @@ async fn the_document_gives_each_operations_permission_description_and_required_
     check_descriptions_and_required_fields(&api, &document).await
 }
 
-/// Checks that every operation is described, and that one without required fields accepts an empty request.
+/// Checks that every operation is described, and that one without required fields accepts an empty
+/// request.
 async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> Result<()> {
-    // These operations reject an empty request, because they need one of several optional fields or some existing data.
+    // These operations reject an empty request, because they need one of several optional fields or
+    // some existing data.
     const EXCEPTIONS: &[&str] = &[
         "customers/list-messages",
         "dashboards/run",

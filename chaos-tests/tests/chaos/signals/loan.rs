@@ -1,5 +1,6 @@
-//! Imports and simulates loan applications, and compares the results with an independent model. Most tests use a synthetic log.
-//! Two use a real bank's log, and are skipped if it is missing. `trial loan` imports all of it (`docs/develop/deep-testing.md`).
+//! Imports and simulates loan applications, and compares the results with an independent model.
+//! Most tests use a synthetic log. Two use a real bank's log, and are skipped if it is missing.
+//! `trial loan` imports all of it (`docs/develop/deep-testing.md`).
 
 use crate::support::{chance, json};
 use anyhow::{Result, ensure};
@@ -161,7 +162,8 @@ async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
         server.crash().await?;
     }
     let summary = json(&importing.output().await?)?;
-    // A signal whose receipt was lost in a crash is resent as a duplicate, so compare the original outcomes.
+    // A signal whose receipt was lost in a crash is resent as a duplicate, so compare the original
+    // outcomes.
     check_fates(&summary, "first_fates", expected)?;
     check_report(&report(&server).await?, expected)?;
     check_places(&server, expected).await
@@ -176,7 +178,8 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let file = &part.file;
     let expected = &part.expected;
     let mut server = published(Setup::default()).await?;
-    // Kill both the server and the import, as a power cut would. The import's saved position is then slightly out of date.
+    // Kill both the server and the import, as a power cut would. The import's saved position is
+    // then slightly out of date.
     let mut importing = Importing::start(import(&server, file, "30s")?)?;
     importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;

@@ -1,4 +1,5 @@
-//! A customer's signals are processed in the order sent, regardless of their event times and of other senders.
+//! A customer's signals are processed in the order sent, regardless of their event times and of
+//! other senders.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -43,7 +44,8 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     publish(&client, JOURNEY).await?;
     let ann = customer("ann");
     send(&client, signal("o.start", &ann, "start")).await?;
-    // Use raw gRPC, so that the SDK cannot be what preserves the order. The signals are pipelined and share one event time.
+    // Use raw gRPC, so that the SDK cannot be what preserves the order. The signals are pipelined
+    // and share one event time.
     let time = Timestamp::now().as_microsecond();
     let requests = (0..MANY as u64).map(move |number| StreamRequest {
         number,
@@ -64,7 +66,8 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
         .into(),
     });
     let mut raw = SignalsClient::connect(server.url()).await?;
-    // Keep the request stream open until every signal is acknowledged, as a long-lived client would.
+    // Keep the request stream open until every signal is acknowledged, as a long-lived client
+    // would.
     let (sender, receiver) = tokio::sync::mpsc::channel(64);
     let sending = tokio::spawn(async move {
         for request in requests {
@@ -128,7 +131,8 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
     let many = 150;
     let mut terminals = tokio::task::JoinSet::new();
     for n in 0..8 {
-        // Each sender has its own connection, and a deadline long enough for its whole queue to survive the restart.
+        // Each sender has its own connection, and a deadline long enough for its whole queue to
+        // survive the restart.
         let client = server.client()?.with_deadline(DEADLINE_MAX);
         terminals.spawn(terminal(client, customer(&format!("c{n}")), many));
     }

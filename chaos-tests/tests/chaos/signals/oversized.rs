@@ -1,4 +1,5 @@
-//! Oversized requests are refused before they exhaust memory, and idle connections cannot exhaust file descriptors.
+//! Oversized requests are refused before they exhaust memory, and idle connections cannot exhaust
+//! file descriptors.
 
 use crate::support::{customer, says, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -154,7 +155,8 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
 
     let mut leaked = Vec::new();
     for number in 0..300 {
-        // Half of the connections stay open after one request, and the other half never send anything.
+        // Half of the connections stay open after one request, and the other half never send
+        // anything.
         let mut stream = TcpStream::connect(http).await?;
         if number % 2 == 0 {
             stream.write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\n\r\n").await?;
@@ -168,7 +170,8 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
     says(&metrics, "\nsojourn_open_files_limit 256")?;
     says(&metrics, "\nsojourn_open_files ")?;
 
-    // The newest connections were not evicted to make room, so only the idle timeout can close them.
+    // The newest connections were not evicted to make room, so only the idle timeout can close
+    // them.
     for silent in leaked.iter().rev().take(2) {
         until("a silent connection is closed", Duration::from_secs(40), async || {
             let read = silent.try_read(&mut [0; 64]);

@@ -1,4 +1,5 @@
-//! Presets follow people through merges, lead conversions and changes of address, whatever the order of events.
+//! Presets follow people through merges, lead conversions and changes of address, whatever the
+//! order of events.
 
 use crate::consent::restores::{backup, restore};
 use crate::support::guarded::Guarded;
@@ -222,7 +223,8 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
     ] });
     tell(shop, url, &story, ORDERS[0], 1).await?;
 
-    // An older lead with a contact's address may be a different person, so the two stay separate whichever arrives first.
+    // An older lead with a contact's address may be a different person, so the two stay separate
+    // whichever arrives first.
     let story = json!({ "one": ["email=new%@example.org"], "events": [
         { "event": "contact.created", "id": "%3", "contact_id": "%3", "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
         { "event": "lead.created", "module": "Leads", "id": "%4", "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
@@ -257,7 +259,8 @@ async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> 
     run(shop, "identity put hubspot_id email").await?;
     publish(&shop.client, OFFER).await?;
     let url = install(shop, "hubspot").await?;
-    // This scenario has three events: the contact's address, a duplicate contact's address, and the merge of the two.
+    // This scenario has three events: the contact's address, a duplicate contact's address, and the
+    // merge of the two.
     let mut story = yaml(include_str!("preset_people.yaml"))?[0].take();
     let event = |number: &str, step: usize| {
         serde_json::from_str::<Value>(&story["events"][step].to_string().replace('%', number))

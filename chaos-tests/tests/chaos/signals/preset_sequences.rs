@@ -100,7 +100,8 @@ async fn install(bench: &Bench, preset: &str, key_host: &str) -> Result<String> 
     let flags = match preset {
         "amazon_ses" => format!("--set topic={TOPIC} --url {key_host}"),
         "postmark" | "sendgrid" => format!("--credential webhook_secret={preset}"),
-        // The URL of this preset's signing keys is not configurable, so install a copy that points at the mock.
+        // The URL of this preset's signing keys is not configurable, so install a copy that points
+        // at the mock.
         "zoho_desk" => {
             for file in ["preset.yaml", "hook.yaml"] {
                 let original = workspace().join("formats/presets/zoho_desk").join(file);
@@ -133,7 +134,8 @@ async fn vendor_signals(bench: &Bench, preset: &str) -> Result<Vec<Signal>> {
 async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Result<()> {
     let expected =
         expected.iter().map(text).map(|line| line.split_once(" /").unwrap_or((line, "")));
-    // An event that arrived before the vendor's record that it refers to is delivered later, in the background.
+    // An event that arrived before the vendor's record that it refers to is delivered later, in the
+    // background.
     let arrived = until(preset, Duration::from_secs(20), async || {
         let signals = vendor_signals(bench, preset).await?;
         Ok((signals.len() >= expected.len()).then_some(()))

@@ -184,7 +184,8 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
     let has_opted_out = (ann.consent.as_ref()).is_some_and(|c| c.unsubscribed_at.is_some());
     ensure!(ann.attributes.contains_key("plan") && has_opted_out, "{ann:?}");
 
-    // These are the requests of the browser library, and the route of Segment's Ruby and Java libraries.
+    // These are the requests of the browser library, and the route of Segment's Ruby and Java
+    // libraries.
     let site = "https://shop.example";
     let allow = ["workspace", "update", "default", "--allow-origin", site];
     commands.ends(0, &allow).await?;

@@ -1,4 +1,5 @@
-//! A signal that no journey can use still appears in receipts, timelines and the list of unmatched signals.
+//! A signal that no journey can use still appears in receipts, timelines and the list of unmatched
+//! signals.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::Result;
@@ -39,7 +40,8 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
     server.kill()?;
     server.again().await?;
     let mut ids = Vec::new();
-    // Besides its start event, `plan` has two unmatched signals, a transition and an end. `trial` has three unmatched signals.
+    // Besides its start event, `plan` has two unmatched signals, a transition and an end. `trial`
+    // has three unmatched signals.
     for (name, events) in [("plan", 5), ("trial", 4)] {
         let found = execution(&client, &ann, name).await?;
         assert_eq!(found.events, events, "{name}");

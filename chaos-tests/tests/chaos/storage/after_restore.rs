@@ -1,4 +1,5 @@
-//! After a restore: `begin-restored --hold`, carrying forward later pauses and revocations, and the old cluster's backups.
+//! After a restore: `begin-restored --hold`, carrying forward later pauses and revocations, and the
+//! old cluster's backups.
 
 use crate::consent::restores::{backup, logged};
 use crate::journeys::batches::words;
@@ -153,14 +154,16 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     let mut new = restore(&place, setup().with_faults()).await?;
     run(&new.server, 0, "cluster begin-restored --hold").await?;
     new.server.faults()?.skip(DAY + DAY / 12)?;
-    // Restart the server. Without the hold, the new owner would immediately announce both customers' audience changes.
+    // Restart the server. Without the hold, the new owner would immediately announce both
+    // customers' audience changes.
     new.server.crash().await?;
     new.client = new.server.client()?;
     new.tell("app.login", "active", json!({ "plan": "pro" })).await?;
     ensure!(execution(&new.client, &customer("gone"), "win_back").await.is_err());
     let released = run(&new.server, 0, "cluster release").await?;
     says(&released, "held for over 24 hours")?;
-    // Restart right after `cluster release`. The new owner must still wait for the audience `paying` to settle.
+    // Restart right after `cluster release`. The new owner must still wait for the audience
+    // `paying` to settle.
     new.server.crash().await?;
     new.client = new.server.client()?;
     eventually("the lapsed customer is mailed", || new.subjects("gone@example.org") == ["Missed"])
@@ -341,7 +344,8 @@ async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result
     let show = format!("customer erasure {}", receipt["id"].as_str().context("an ID")?);
     new.server.faults()?.skip(DAY * 2)?;
     until_notice(&new.server, "expired_backups", true).await?;
-    // Expired backups must be exported as a notice, not a problem, or the alert rules of 0.3.0 would report a degraded cluster.
+    // Expired backups must be exported as a notice, not a problem, or the alert rules of 0.3.0
+    // would report a degraded cluster.
     let (_, metrics) = new.server.http("/metrics").await?;
     ensure!(metrics.contains(r#"sojourn_notices{kind="expired_backups"} 1"#));
     ensure!(metrics.contains(r#"sojourn_problems{kind="expired_backups"} 0"#));

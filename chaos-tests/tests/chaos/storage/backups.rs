@@ -97,7 +97,8 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     applied_at_most_once(&client, &customers).await?;
     ensure!(client.cluster_verify(&[]).await?.equal);
 
-    // With only two nodes left, every commit needed both. Either data directory therefore has every acknowledged signal.
+    // With only two nodes left, every commit needed both. Either data directory therefore has every
+    // acknowledged signal.
     let (survivor, summary) =
         restored(&cluster.node(2).data().display().to_string(), Setup::default()).await?;
     says(&summary["lacks"].to_string(), "had not received")?;
@@ -146,7 +147,8 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     until_execution(&client, &ann, "invite", "has sent", |e| e.owed.is_empty()).await?;
     send(&client, signal("web.seen", &ann, "2")).await?;
     let mut late = backup(&old.commands(), &place).await?;
-    // Edit the manifest as if the friend's shard had been backed up just before the `signal` action reached it.
+    // Edit the manifest as if the friend's shard had been backed up just before the `signal` action
+    // reached it.
     let shard = shard_of(&friend).await?;
     let (file, mut mixed) = manifest(&place, id(&late))?;
     mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
@@ -232,7 +234,8 @@ async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -
     ensure!(std::fs::read_dir(&old)?.count() == 2, "its history and the notes stay");
     cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?;
 
-    // Roll the data directory back, so that new signals reuse log positions. The next backup must then be a full one.
+    // Roll the data directory back, so that new signals reuse log positions. The next backup must
+    // then be a full one.
     server.kill()?;
     copy_folder(&copy.data(), &server.data())?;
     server.again().await?;

@@ -1,8 +1,8 @@
 //! Buckets use the configured source of credentials and no other.
 //!
-//! Every process here has the instance metadata service, the token service and the container agent set to mocks on
-//! loopback, so even a bug in choosing the source cannot reach a real one. The address for ECS tasks cannot be changed, so
-//! no process gets the variable that selects it.
+//! Every process here has the instance metadata service, the token service and the container agent
+//! set to mocks on loopback, so even a bug in choosing the source cannot reach a real one. The
+//! address for ECS tasks cannot be changed, so no process gets the variable that selects it.
 
 use crate::storage::bucket::{Objects, serve};
 use crate::support::certificates::{Authority, exits, text};
@@ -24,10 +24,12 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-/// The credential sources that were contacted, or whose key signed a request. Each mock source uses its name as its key ID.
+/// The credential sources that were contacted, or whose key signed a request. Each mock source uses
+/// its name as its key ID.
 type Used = Arc<Mutex<BTreeSet<String>>>;
 
-/// Middleware that adds mocks of the container agent and the metadata service to the bucket's server.
+/// Middleware that adds mocks of the container agent and the metadata service to the bucket's
+/// server.
 async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> Response {
     let authorization = request
         .headers()

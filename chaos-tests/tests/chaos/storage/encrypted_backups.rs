@@ -11,7 +11,8 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::path::Path;
 
-/// The files in a location's directories, other than manifests, each with whether it is in the age format.
+/// The files in a location's directories, other than manifests, each with whether it is in the age
+/// format.
 fn files(place: &str) -> Result<Vec<(String, bool)>> {
     let mut found = Vec::new();
     for dir in std::fs::read_dir(place)? {
@@ -58,7 +59,8 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     let listed = cli.json(&["backup", "list", "--to", &place]).await?;
     ensure!(listed.as_array().is_some_and(|all| all.len() == 2), "{listed}");
 
-    // The node has no key file, so it encrypts later erasures and opt-outs with the newest backup's public key.
+    // The node has no key file, so it encrypts later erasures and opt-outs with the newest backup's
+    // public key.
     let receipt = erase(&cli, "email=bo@example.org").await?;
     let is_recorded = |r: &serde_json::Value| r["backup_locations"][0]["recorded_at"].is_string();
     until_receipt(&cli, &receipt, is_recorded).await?;
@@ -80,8 +82,8 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     for (flags, words) in [
         (&[][..], "no key was given"),
         (&["--key-file", other.as_str()][..], "does not have the matching key"),
-        // Even the unencrypted backup needs the key. Bo's later erasure is encrypted, and restoring without it would bring him
-        // back.
+        // Even the unencrypted backup needs the key. Bo's later erasure is encrypted, and restoring
+        // without it would bring him back.
         (&["--at", plain][..], "is encrypted"),
     ] {
         says(&cli.ends(2, &[&restore[..], flags].concat()).await?, words)?;
@@ -101,8 +103,9 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
     says(&cli.ends(0, &["suppression", "list"]).await?, "cy@example.org")
 }
 
-/// Release 0.3.0 made the key, a full backup with Ann, Bo and Cy, and an incremental one with Di. It then erased Bo and
-/// unsubscribed Cy, so the location has every kind of encrypted file. One of them spans two of age's chunks.
+/// Release 0.3.0 made the key, a full backup with Ann, Bo and Cy, and an incremental one with Di.
+/// It then erased Bo and unsubscribed Cy, so the location has every kind of encrypted file. One of
+/// them spans two of age's chunks.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_file() -> Result<()> {
     let server = Server::new(Setup::default())?;

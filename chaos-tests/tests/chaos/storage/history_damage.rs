@@ -1,4 +1,5 @@
-//! Damage inside a history table does not stop a node from starting, so the node must find and report it afterwards.
+//! Damage inside a history table does not stop a node from starting, so the node must find and
+//! report it afterwards.
 
 use crate::cluster::health::reports;
 use crate::privacy::erasure::erase;
@@ -25,7 +26,8 @@ async fn with_tables(nodes: usize) -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// Stops a node and flips a bit in the first block of each table of decision records. Returns their directory.
+/// Stops a node and flips a bit in the first block of each table of decision records. Returns their
+/// directory.
 async fn damage(cluster: &mut Cluster, place: usize) -> Result<PathBuf> {
     cluster.stop(place).await?;
     let tables = cluster.node(place).data().join("history/keyspaces/1/tables");

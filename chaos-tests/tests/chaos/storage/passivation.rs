@@ -1,4 +1,5 @@
-//! During a flood of new customers, most are passivated early, which must not change how their signals are processed.
+//! During a flood of new customers, most are passivated early, which must not change how their
+//! signals are processed.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -9,7 +10,8 @@ use sojourn_cluster::ring::shard_of;
 use sojourn_engine::limits::AWAKE_CUSTOMERS;
 use sojourn_journey::data::identifier::customer_hash;
 
-/// The shards share the limit on active customers, so with many shards a few hundred customers overflow one.
+/// The shards share the limit on active customers, so with many shards a few hundred customers
+/// overflow one.
 const SHARDS: u16 = 64;
 const JOURNEY: &str = "
 journey: visits
@@ -52,7 +54,8 @@ async fn a_flood_of_customers_is_passivated_and_those_who_return_stay_awake() ->
     let count = awake(&server).await?;
     ensure!(count < keep / 4, "{count} newcomers are awake");
 
-    // The first of these is a duplicate, which must be recognised although its customer has been passivated.
+    // The first of these is a duplicate, which must be recognised although its customer has been
+    // passivated.
     for (kind, id) in
         [("shop.joined", "joined"), ("shop.visited", "first"), ("shop.visited", "second")]
     {

@@ -1,4 +1,5 @@
-//! A server recovers exactly the same state after a clean stop, a crash or the loss of its checkpoints.
+//! A server recovers exactly the same state after a clean stop, a crash or the loss of its
+//! checkpoints.
 
 use crate::support::{chance, customer, publish, signal};
 use anyhow::{Context, Result, bail, ensure};
@@ -63,7 +64,8 @@ impl Ledger {
             let Some(receipt) = outcome.receipt() else {
                 bail!("signal {}: {outcome:?}", signal.signal_id());
             };
-            // If a crash lost the original receipt, this one is a duplicate that differs only in that flag.
+            // If a crash lost the original receipt, this one is a duplicate that differs only in
+            // that flag.
             let first = Receipt { duplicate: false, ..receipt.clone() };
             self.sent.push((signal, first));
         }
@@ -71,7 +73,8 @@ impl Ledger {
     }
 }
 
-/// The latest modification time of anything in a directory, which shows when a checkpoint was last written.
+/// The latest modification time of anything in a directory, which shows when a checkpoint was last
+/// written.
 fn newest(folder: &Path) -> Result<std::time::SystemTime> {
     let mut newest = std::fs::metadata(folder)?.modified()?;
     for entry in std::fs::read_dir(folder)? {
@@ -116,7 +119,8 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
         if round % 2 == 0 {
             checkpointed(&server).await?;
         }
-        // Log actions finish in the background and add events, so wait for them before taking the snapshot.
+        // Log actions finish in the background and add events, so wait for them before taking the
+        // snapshot.
         let before = settled(&client).await?;
         match round {
             1 => drop(server.stop().await?),

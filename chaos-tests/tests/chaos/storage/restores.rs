@@ -1,4 +1,5 @@
-//! Realistic restores: after a rehearsal, onto a new volume, and with webhook receivers that deduplicate requests.
+//! Realistic restores: after a rehearsal, onto a new volume, and with webhook receivers that
+//! deduplicate requests.
 
 use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -81,7 +82,8 @@ stages:
   - { stage: cancelled, end: lost }
 "#;
 
-/// Waits for a webhook about a customer's order, and returns its key. The first `skip` requests are ignored.
+/// Waits for a webhook about a customer's order, and returns its key. The first `skip` requests are
+/// ignored.
 async fn key_of(server: &Server, shop: &Hook, name: &str, skip: usize) -> Result<String> {
     let id = execution(&server.client()?, &customer(name), "order").await?.id;
     until("the webhook arrives", WHOLE, async || {
@@ -99,7 +101,8 @@ async fn after_a_restore_only_the_same_action_has_the_same_key() -> Result<()> {
     let put = ["endpoint", "put", "shop", "--url", shop.url()];
     lost.commands().ends(0, &put).await?;
     publish(&client, ORDER).await?;
-    // (customer, the signal that the restored cluster receives, whether the receiver should see a repeat)
+    // (customer, the signal that the restored cluster receives, whether the receiver should see a
+    // repeat)
     let cases = [
         ("resent", Some(("order.paid", "2")), true),
         ("cancelled", Some(("order.cancelled", "2")), false),

@@ -80,7 +80,8 @@ pub fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Runs a command that must exit with `code`. Returns its stdout if `code` is 0, and its stderr otherwise.
+/// Runs a command that must exit with `code`. Returns its stdout if `code` is 0, and its stderr
+/// otherwise.
 pub async fn exits(code: i32, command: Command) -> Result<String> {
     let line = format!("{:?}", command.get_args().collect::<Vec<_>>());
     let ended = output(command).await?;

@@ -1,4 +1,5 @@
-//! Searches a data directory for words, including in data that is compressed or has been deleted but not overwritten.
+//! Searches a data directory for words, including in data that is compressed or has been deleted
+//! but not overwritten.
 
 use anyhow::{Result, anyhow};
 use sojourn_chaos_tests::process::mishaps::copy_folder;
@@ -9,7 +10,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// The length of the prefix that identifies a checkpoint chunk. The prefix includes the chunk's checksum.
+/// The length of the prefix that identifies a checkpoint chunk. The prefix includes the chunk's
+/// checksum.
 const FINGERPRINT: usize = 24;
 
 /// Where words were found.
@@ -17,8 +19,9 @@ const FINGERPRINT: usize = 24;
 pub struct Findings {
     /// The top-level files and directories that contain one of the search terms.
     pub places: BTreeSet<String>,
-    /// The first bytes of each checkpoint chunk that contains a search term. sled stores chunks in fragments, so a later search
-    /// cannot decompress a deleted chunk, but can still recognise this prefix.
+    /// The first bytes of each checkpoint chunk that contains a search term. sled stores chunks in
+    /// fragments, so a later search cannot decompress a deleted chunk, but can still recognise this
+    /// prefix.
     pub chunks: Vec<Vec<u8>>,
 }
 
@@ -58,10 +61,12 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
     Ok(())
 }
 
-/// Searches a stopped node's data directory for `words`, and for the [`Findings::chunks`] of an earlier search.
+/// Searches a stopped node's data directory for `words`, and for the [`Findings::chunks`] of an
+/// earlier search.
 ///
-/// The raw bytes of every file are searched. That also covers LZ4 blocks, which store the first occurrence of any text literally.
-/// In addition, the checkpoints' zstd frames are decompressed, and the history and checkpoint stores are read row by row.
+/// The raw bytes of every file are searched. That also covers LZ4 blocks, which store the first
+/// occurrence of any text literally. In addition, the checkpoints' zstd frames are decompressed,
+/// and the history and checkpoint stores are read row by row.
 pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings> {
     let mut found = Findings::default();
     let mut paths = Vec::new();

@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// A cluster with access control enabled. The methods of [`Cluster`] that call a node have no credentials, so they fail.
+/// A cluster with access control enabled. The methods of [`Cluster`] that call a node have no
+/// credentials, so they fail.
 pub struct Guarded {
     pub cluster: Cluster,
     /// The token of the cluster-wide service account `root`, a super administrator.
@@ -52,7 +53,8 @@ impl Guarded {
         self.ends(&self.root, 0, &create).await.map(drop)
     }
 
-    /// Creates a service account with this profile in a workspace, or in `*`, and returns its token.
+    /// Creates a service account with this profile in a workspace, or in `*`, and returns its
+    /// token.
     pub async fn token(&self, workspace: &str, profile: &str) -> Result<String> {
         let admin = self.admin()?.with_workspace(workspace);
         new_token(&admin, &unique(profile), profile).await
@@ -126,8 +128,8 @@ pub async fn ends(commands: &Cli, token: &str, code: i32, args: &[&str]) -> Resu
     Ok(text)
 }
 
-/// Sends an HTTP request such as `GET /metrics`, with this token unless it is empty. Returns the response's status and
-/// its text, including the headers.
+/// Sends an HTTP request such as `GET /metrics`, with this token unless it is empty. Returns the
+/// response's status and its text, including the headers.
 pub async fn http(
     server: &Server,
     request: &str,

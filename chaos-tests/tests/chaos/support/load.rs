@@ -45,7 +45,8 @@ pub async fn all_there_once(client: &Client, name: &str, books: &Books) -> Resul
     there_once(client, name, books).await
 }
 
-/// Checks that each acknowledged signal is in its customer's timeline exactly once, and matches its receipt.
+/// Checks that each acknowledged signal is in its customer's timeline exactly once, and matches its
+/// receipt.
 pub async fn there_once(client: &Client, name: &str, books: &Books) -> Result<()> {
     ensure!(!books.receipts.is_empty(), "nothing was answered");
     acknowledged_is_never_lost(client, &books.receipts).await?;

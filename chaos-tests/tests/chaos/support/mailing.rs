@@ -45,7 +45,8 @@ pub async fn messages_report(client: &Client, report: &str, config: &Value) -> R
     Ok(serde_json::from_str(&response.report)?)
 }
 
-/// Counts the `email.ACTIVITY` events, grouped by the field `by`. If `outcome` names a field, sums that field instead.
+/// Counts the `email.ACTIVITY` events, grouped by the field `by`. If `outcome` names a field, sums
+/// that field instead.
 pub async fn email_events(
     client: &Client,
     activity: &str,
@@ -134,7 +135,8 @@ impl Shop {
         subjects
     }
 
-    /// Starts the [`OFFER`] journey for a customer with this address, and returns whether the email arrived.
+    /// Starts the [`OFFER`] journey for a customer with this address, and returns whether the email
+    /// arrived.
     pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
         let before = self.relay.got().len();
         self.tell("shop.offer", who, json!({ "email": address })).await?;

@@ -111,7 +111,8 @@ impl Files {
     }
 }
 
-/// A server whose workspace `default` has a secret for each credential. The file `token` holds `secret-token`, and so on.
+/// A server whose workspace `default` has a secret for each credential. The file `token` holds
+/// `secret-token`, and so on.
 pub struct Bench {
     pub server: Server,
     pub client: Client,
@@ -144,8 +145,9 @@ impl Bench {
         self.run(0, &format!("endpoint put api --url {url} --file {file} {delays} {flags}")).await
     }
 
-    /// Publishes a journey that the signal `NAME.go` starts and that runs one action, which must have `await: it`. The
-    /// journey ends in the stage `expected` if the action is done and `condition` holds, and otherwise in `other`.
+    /// Publishes a journey that the signal `NAME.go` starts and that runs one action, which must
+    /// have `await: it`. The journey ends in the stage `expected` if the action is done and
+    /// `condition` holds, and otherwise in `other`.
     pub async fn journey(&self, name: &str, action: &str, condition: &str) -> Result<()> {
         let text = format!(
             "

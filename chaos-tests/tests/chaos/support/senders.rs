@@ -1,4 +1,5 @@
-//! Helpers for tests that act as a third-party application, using raw HTTP or vendors' Python and Node libraries.
+//! Helpers for tests that act as a third-party application, using raw HTTP or vendors' Python and
+//! Node libraries.
 
 use crate::support::publish;
 use anyhow::{Context, Result, ensure};
@@ -75,7 +76,8 @@ pub fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
     Ok(encoder.finish()?)
 }
 
-/// Runs `hook put` with these space-separated arguments. Returns the hook's write key if it has one, and otherwise its URL.
+/// Runs `hook put` with these space-separated arguments. Returns the hook's write key if it has
+/// one, and otherwise its URL.
 pub async fn put_hook(commands: &Cli, words: &str) -> Result<String> {
     let args: Vec<&str> = ["hook", "put"].into_iter().chain(words.split(' ')).collect();
     let saved = commands.json(&args).await?;
@@ -83,8 +85,8 @@ pub async fn put_hook(commands: &Cli, words: &str) -> Result<String> {
     Ok(secret.context("no address")?.to_owned())
 }
 
-/// Publishes a journey that these signal types start. Without one, the signals would not be stored, so resends would not be
-/// recognised as duplicates.
+/// Publishes a journey that these signal types start. Without one, the signals would not be stored,
+/// so resends would not be recognised as duplicates.
 pub async fn use_types(client: &Client, types: &[&str]) -> Result<()> {
     let journey = format!(
         "journey: listener\nentry: [{{ on: [{}] }}]\nstages:\n  - {{ stage: open, transitions: [{{ to: done, on: test.done }}] }}\n  \

@@ -49,7 +49,8 @@ struct NameArgs {
 struct SettingsArgs {
     #[command(flatten)]
     account: NameArgs,
-    /// Profile to grant, such as sender; with --cluster, WORKSPACE:PROFILE grants it in one workspace only
+    /// Profile to grant, such as sender; with --cluster, WORKSPACE:PROFILE grants it in one
+    /// workspace only
     #[arg(long = "profile", value_name = "NAME", value_delimiter = ',')]
     profiles: Vec<String>,
     /// Allow only signals with this source [default: any]

@@ -30,7 +30,8 @@ enum ProfileCommand {
     Put {
         /// Profile name
         name: String,
-        /// Permission to include, such as journeys.read; separate several with commas or repeat the flag
+        /// Permission to include, such as journeys.read; separate several with commas or repeat the
+        /// flag
         #[arg(long = "permission", value_name = "NAME", value_delimiter = ',', required = true)]
         permissions: Vec<String>,
         /// Who the profile is for

@@ -160,7 +160,8 @@ pub(crate) async fn run(
     Ok(Exit::Done)
 }
 
-/// Prints a new token. Without `--json`, stdout has nothing else, so it can be redirected to a file.
+/// Prints a new token. Without `--json`, stdout has nothing else, so it can be redirected to a
+/// file.
 fn reveal(token: &ApiToken, secret: &str, output: &mut Output) {
     if output.json() {
         let mut value = to_json(token);

@@ -5,7 +5,8 @@ use super::object::{Kind, Problem};
 use super::plan::{Action, Plan};
 use super::remote::Remote;
 
-/// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable` is set.
+/// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable`
+/// is set.
 pub(super) fn find(
     plan: &Plan,
     local: &Objects,

@@ -1,4 +1,5 @@
-//! The files of endpoints, hooks and integrations. Their keys follow the flags of the commands that save them.
+//! The files of endpoints, hooks and integrations. Their keys follow the flags of the commands that
+//! save them.
 
 use super::object::normalize;
 use super::settings::{read_map, write_map};
@@ -95,8 +96,8 @@ pub(super) fn read_endpoint(node: Node) -> Parsed<v1::Endpoint> {
 }
 
 pub(super) fn write_endpoint(endpoint: &v1::Endpoint) -> Yaml {
-    // Destructure without `..`, so that a new API field causes a compile error. If it were left out, `apply` would silently
-    // reset it.
+    // Destructure without `..`, so that a new API field causes a compile error. If it were left
+    // out, `apply` would silently reset it.
     let v1::Endpoint {
         name,
         url,
@@ -210,7 +211,8 @@ pub(super) fn read_hook(node: Node) -> Parsed<v1::Hook> {
 }
 
 pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
-    // Destructure without `..`, so that a new API field causes a compile error. The server preserves `id_with_type` itself.
+    // Destructure without `..`, so that a new API field causes a compile error. The server
+    // preserves `id_with_type` itself.
     let v1::Hook {
         name,
         r#type,
@@ -321,7 +323,8 @@ pub(super) fn integration_request(saved: v1::Integration) -> v1::PutIntegrationR
     let preset = saved.preset.unwrap_or_default();
     let overrides = saved.overrides.unwrap_or_default();
     let endpoint = overrides.endpoint.clone().unwrap_or_default();
-    // An overridden hook or endpoint has its own URL and secrets, so they are not repeated at the top level.
+    // An overridden hook or endpoint has its own URL and secrets, so they are not repeated at the
+    // top level.
     let has_url = saved.custom_url && endpoint.url.is_empty();
     let mut credentials = saved.credentials;
     credentials.retain(|one| match one.name.as_str() {

@@ -2,10 +2,12 @@
 
 /// The unchanged lines that are shown around a change.
 const CONTEXT: usize = 2;
-/// The most pairs of lines that are compared. Beyond it, everything between the first and last change counts as replaced.
+/// The most pairs of lines that are compared. Beyond it, everything between the first and last
+/// change counts as replaced.
 const COMPARISONS: usize = 4_000_000;
 
-/// Each line of both texts in order, marked with `-` if it is removed, `+` if it is added, and otherwise a space.
+/// Each line of both texts in order, marked with `-` if it is removed, `+` if it is added, and
+/// otherwise a space.
 fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
     let is_same = |(a, b): &(&&str, &&str)| a == b;
     let head = old.iter().zip(new).take_while(is_same).count();

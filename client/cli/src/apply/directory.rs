@@ -42,7 +42,8 @@ pub(super) fn kind_of(path: &str) -> Option<Kind> {
     extensions.contains(&extension.as_str()).then_some(kind)
 }
 
-/// Whether a name belongs to an editor, the operating system or the repository, and needs no warning.
+/// Whether a name belongs to an editor, the operating system or the repository, and needs no
+/// warning.
 fn is_clutter(name: &str) -> bool {
     let names = ["thumbs.db", "desktop.ini"];
     // A template may be called `readme`, but its name is never in capitals.
@@ -58,7 +59,8 @@ struct Scan<'a> {
     problems: &'a mut Vec<Problem>,
 }
 
-/// Reads the files that hold definitions, sorted by path. Those that are skipped or cannot be read become problems.
+/// Reads the files that hold definitions, sorted by path. Those that are skipped or cannot be read
+/// become problems.
 pub(super) fn read(root: &Path, problems: &mut Vec<Problem>) -> Result<Vec<File>, CliError> {
     let mut scan = Scan { root, files: Vec::new(), problems };
     scan.folder("")?;
@@ -107,8 +109,8 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Whether this is a symlink that does not resolve to a path inside the directory. Following it would let anyone who can
-    /// add a link have other files uploaded, printed or overwritten.
+    /// Whether this is a symlink that does not resolve to a path inside the directory. Following it
+    /// would let anyone who can add a link have other files uploaded, printed or overwritten.
     fn leads_outside(&self, place: &Path) -> bool {
         let is_inside =
             || Some(place.canonicalize().ok()?.starts_with(self.root.canonicalize().ok()?));

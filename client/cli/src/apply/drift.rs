@@ -1,6 +1,7 @@
 //! Finds the changes made elsewhere that applying a directory would undo.
 //!
-//! A part has drifted if the workspace matches neither the directory nor what `apply` last recorded.
+//! A part has drifted if the workspace matches neither the directory nor what `apply` last
+//! recorded.
 
 use super::fingerprints::{self, Fingerprints, TESTS, locate};
 use super::local::Objects;
@@ -111,7 +112,8 @@ pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem>
     problems
 }
 
-/// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster does not support them.
+/// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster
+/// does not support them.
 pub(super) async fn records(client: &Client) -> Result<Option<Records>, Error> {
     match client.applied().await {
         Err(error)
@@ -193,8 +195,8 @@ fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)>
     (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
 }
 
-/// Implements `--on-drift keep`: returns the local objects with their drifted parts replaced by the server's. Those parts are
-/// removed from `unrecorded`, so that the next run reports them again.
+/// Implements `--on-drift keep`: returns the local objects with their drifted parts replaced by the
+/// server's. Those parts are removed from `unrecorded`, so that the next run reports them again.
 pub(super) fn keep(
     drift: &[Drift],
     local: &Objects,
@@ -215,8 +217,8 @@ pub(super) fn keep(
     kept
 }
 
-/// Checks that `--on-drift keep` breaks no emails. Keeping the server's journey while applying the directory's template, or the
-/// reverse, can leave the template without values that it needs.
+/// Checks that `--on-drift keep` breaks no emails. Keeping the server's journey while applying the
+/// directory's template, or the reverse, can leave the template without values that it needs.
 pub(super) async fn check_kept_emails(
     client: &Client,
     kept: &[Drift],

@@ -1,4 +1,5 @@
-//! Splits objects into the parts that can drift separately, and fingerprints them. Most objects are one part.
+//! Splits objects into the parts that can drift separately, and fingerprints them. Most objects are
+//! one part.
 
 use super::object::{Content, Key, Kind, Object};
 use sha2::{Digest as _, Sha256};

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Objects = BTreeMap<Key, Object>;
 
-/// Parses every file, with the values for `workspace`. Definitions that the server parses are only checked for their names.
+/// Parses every file, with the values for `workspace`. Definitions that the server parses are only
+/// checked for their names.
 pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>) -> Objects {
     let (tests, others): (Vec<&File>, Vec<&File>) = files.iter().partition(|f| is_test(f));
     let mut versions = BTreeSet::new();
@@ -63,7 +64,8 @@ fn definition(
     if file.text.trim().is_empty() {
         return Err(error_at(0, 0, "the file is empty"));
     }
-    // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every workspace's value.
+    // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every
+    // workspace's value.
     if kind == Kind::Journey
         && yaml::parse(&file.text).is_ok_and(|mut node| yaml::choose(&mut node, "") != Ok(false))
     {
@@ -165,8 +167,8 @@ fn resolve(from: &str, relative: &str) -> String {
     parts.join("/")
 }
 
-/// Replaces each path under a test file's `versions` with that file's text, because the server cannot read files. Line numbers
-/// stay the same. The paths are added to `used`.
+/// Replaces each path under a test file's `versions` with that file's text, because the server
+/// cannot read files. Line numbers stay the same. The paths are added to `used`.
 fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
     let root = yaml::parse(&test.text).ok();
     let versions = root.and_then(|root| entry(root, "versions"));

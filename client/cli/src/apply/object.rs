@@ -46,7 +46,8 @@ impl Kind {
         Kind::Alerts,
     ];
 
-    /// The kind's name in output. It is also the key that names an object in its file, or the name of a kind's only file.
+    /// The kind's name in output. It is also the key that names an object in its file, or the name
+    /// of a kind's only file.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Workspace => "workspace",
@@ -68,7 +69,8 @@ impl Kind {
         }
     }
 
-    /// Whether `--prune` deletes objects of this kind. Pictures stay, because emails that have been sent still show them.
+    /// Whether `--prune` deletes objects of this kind. Pictures stay, because emails that have been
+    /// sent still show them.
     pub fn is_prunable(self) -> bool {
         self.folder().is_some() && self != Kind::Picture
     }
@@ -115,7 +117,8 @@ pub(super) enum Content {
 }
 
 impl Content {
-    /// The file that `pull` writes, or the summary of a picture. Two definitions are equal if these texts are.
+    /// The file that `pull` writes, or the summary of a picture. Two definitions are equal if these
+    /// texts are.
     pub fn render(&self) -> String {
         let yaml = match self {
             Content::Text(text) => return text.clone(),
@@ -136,7 +139,8 @@ impl Content {
     }
 }
 
-/// A file's path inside the directory, with `/` between its parts, and its text. A picture's text is hexadecimal.
+/// A file's path inside the directory, with `/` between its parts, and its text. A picture's text
+/// is hexadecimal.
 #[derive(Clone, Debug)]
 pub(super) struct File {
     pub path: String,
@@ -186,7 +190,8 @@ impl Object {
         !names.any(|(name, _)| name.trim().eq_ignore_ascii_case("subject"))
     }
 
-    /// Returns a copy in which the workspace settings that the file omits are filled in from `current`.
+    /// Returns a copy in which the workspace settings that the file omits are filled in from
+    /// `current`.
     pub fn completed(&self, current: Option<&Object>) -> Object {
         let mut object = self.clone();
         let current = current.map(|current| &current.content);
@@ -209,7 +214,8 @@ pub(super) fn label(kind: &str, name: &str) -> String {
     format!("{kind} {name}").trim_end().to_owned()
 }
 
-/// Removes the differences that editors and Git introduce, so that a checkout on Windows changes nothing.
+/// Removes the differences that editors and Git introduce, so that a checkout on Windows changes
+/// nothing.
 pub(super) fn normalize(text: &str) -> String {
     text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
 }

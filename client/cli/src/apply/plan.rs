@@ -1,4 +1,5 @@
-//! Compares a directory with a workspace, and rehearses the changes: the server runs them on a copy of its catalog.
+//! Compares a directory with a workspace, and rehearses the changes: the server runs them on a copy
+//! of its catalog.
 
 use super::drift::Drift;
 use super::fingerprints::Fingerprints;
@@ -110,7 +111,8 @@ struct Planner<'a> {
     plan: Plan,
 }
 
-/// Lists the requests that would make the workspace match the directory, and the checks of its journeys.
+/// Lists the requests that would make the workspace match the directory, and the checks of its
+/// journeys.
 pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune: bool) -> Plan {
     let mut planner = Planner { steps, remote, prune, plan: Plan::default() };
     let mut objects = Vec::from_iter(local.values());
@@ -261,7 +263,8 @@ impl Planner<'_> {
             .iter()
             .filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
         let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
-        // Delete an object before the objects that it uses, and a language variant before its default template.
+        // Delete an object before the objects that it uses, and a language variant before its
+        // default template.
         others.sort_by_key(|one| (Reverse(one.kind), one.is_layout(), !one.name.contains('.')));
         for object in others {
             let step = self.steps.delete(object.kind, &object.name);
@@ -291,7 +294,8 @@ impl Planner<'_> {
 }
 
 impl Plan {
-    /// Dry-runs every request on the server. Adds the problems found to the plan, and drops the changes that have no effect.
+    /// Dry-runs every request on the server. Adds the problems found to the plan, and drops the
+    /// changes that have no effect.
     pub async fn rehearse(&mut self, client: &Client, remote: &Remote) -> Result<(), Error> {
         let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
         let affects_emails = |change: &Change| {
@@ -318,7 +322,8 @@ impl Plan {
                         secrets::make_relative(saved, remote.home.as_deref());
                         change.after = saved.render();
                         self.stored.insert(change.key.clone(), saved.clone());
-                        // The update changes nothing once the server has normalised it, for example by sorting alert rules.
+                        // The update changes nothing once the server has normalised it, for example
+                        // by sorting alert rules.
                         if change.action == Some(Action::Update) && change.after == change.before {
                             continue;
                         }

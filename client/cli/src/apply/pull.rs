@@ -144,7 +144,8 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
     }
 }
 
-/// Warns about URLs that may contain secrets, and about absolute secret paths that another workspace should not reuse.
+/// Warns about URLs that may contain secrets, and about absolute secret paths that another
+/// workspace should not reuse.
 fn exposures(object: &Object) -> Vec<String> {
     let mut content = object.content.clone();
     let mut found = Vec::new();

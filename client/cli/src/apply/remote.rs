@@ -6,14 +6,15 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the server knows about an object besides its definition. Files don't express this, and `apply` keeps it.
+/// What the server knows about an object besides its definition. Files don't express this, and
+/// `apply` keeps it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RemoteState {
     /// The revision, or a journey's live version.
     pub revision: u64,
     pub rollout: Option<v1::Rollout>,
-    /// Whether the journey or path definition is deactivated, or the endpoint is disabled. For an integration, this describes
-    /// its endpoint.
+    /// Whether the journey or path definition is deactivated, or the endpoint is disabled. For an
+    /// integration, this describes its endpoint.
     pub is_off: bool,
     /// An integration's built-in preset has changed.
     pub is_outdated: bool,

@@ -44,7 +44,8 @@ fn verb(change: &Change) -> &'static str {
     }
 }
 
-/// Replaces control characters, so that text from the server cannot inject terminal escape sequences.
+/// Replaces control characters, so that text from the server cannot inject terminal escape
+/// sequences.
 pub(super) fn plain(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', " ")
 }

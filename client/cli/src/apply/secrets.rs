@@ -10,8 +10,9 @@ const PROBE: &str = "sojourn_apply_probe";
 /// The minimum length at which a URL path segment is treated as a possible token.
 const TOKEN_CHARS: usize = 20;
 
-/// Finds the workspace's directory under `secrets.dir`, with its last separator, by rehearsing a hook whose secret has a
-/// relative path. `None` if there is no such directory, or the caller may not define hooks.
+/// Finds the workspace's directory under `secrets.dir`, with its last separator, by rehearsing a
+/// hook whose secret has a relative path. `None` if there is no such directory, or the caller may
+/// not define hooks.
 pub(super) async fn home(client: &Client) -> Option<String> {
     let steps = Steps { workspace: client.workspace(), actor: PROBE, note: "" };
     let step = steps.save_hook(v1::Hook {
@@ -36,7 +37,8 @@ fn hook_files(hook: &mut v1::Hook) -> impl Iterator<Item = &mut String> {
     hook.check.iter_mut().map(|check| &mut check.secret_file)
 }
 
-/// The file paths of an object's secrets. The path is empty for a secret in an environment variable.
+/// The file paths of an object's secrets. The path is empty for a secret in an environment
+/// variable.
 pub(super) fn files(content: &mut Content) -> Vec<&mut String> {
     match content {
         Content::Endpoint(endpoint) => endpoint_files(endpoint).collect(),
@@ -54,7 +56,8 @@ pub(super) fn files(content: &mut Content) -> Vec<&mut String> {
     }
 }
 
-/// Makes the paths in the workspace's own directory relative, so that another workspace uses its own secrets.
+/// Makes the paths in the workspace's own directory relative, so that another workspace uses its
+/// own secrets.
 pub(super) fn make_relative(content: &mut Content, home: Option<&str>) {
     for file in files(content) {
         let rest = home.and_then(|home| file.strip_prefix(home));
@@ -64,7 +67,8 @@ pub(super) fn make_relative(content: &mut Content, home: Option<&str>) {
     }
 }
 
-/// For a line such as `url: https://host/TOKEN`, the same line without what may be a secret. `None` for any other line.
+/// For a line such as `url: https://host/TOKEN`, the same line without what may be a secret. `None`
+/// for any other line.
 pub(super) fn masked(line: &str) -> Option<String> {
     let (start, url) = line.split_once("url: ")?;
     let (scheme, rest) = url.split_once("://")?;

@@ -1,4 +1,5 @@
-//! Reads and writes the settings files: `workspace.yaml`, `identity.yaml`, `alerts.yaml`, `titles.yaml` and `views.yaml`.
+//! Reads and writes the settings files: `workspace.yaml`, `identity.yaml`, `alerts.yaml`,
+//! `titles.yaml` and `views.yaml`.
 
 use super::yaml::{self, Fields, Parsed, Yaml, boolean, converted, list, positive, text, texts};
 use sojourn_journey::data::time::Span;
@@ -73,8 +74,8 @@ pub(super) fn complete_workspace(
     }
 }
 
-/// Extracts the settings that belong in `workspace.yaml`. The title, quotas and audit settings are left out, because they
-/// should not be copied to another workspace along with the journeys.
+/// Extracts the settings that belong in `workspace.yaml`. The title, quotas and audit settings are
+/// left out, because they should not be copied to another workspace along with the journeys.
 pub(super) fn workspace_settings(workspace: v1::Workspace) -> v1::WorkspaceSettings {
     let origins = workspace.allowed_origins;
     v1::WorkspaceSettings {

@@ -1,4 +1,5 @@
-//! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed and then sent.
+//! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed
+//! and then sent.
 
 use super::object::{Content, File, Kind, Object};
 use super::remote::RemoteState;
@@ -33,7 +34,8 @@ impl Reply {
         Reply::problems(warnings.into_iter().map(warning).collect())
     }
 
-    /// Builds the reply to a request with an `expected_revision`. If nothing was saved, it reports a concurrent edit.
+    /// Builds the reply to a request with an `expected_revision`. If nothing was saved, it reports
+    /// a concurrent edit.
     fn unless_conflict(saved: bool, warnings: Vec<String>) -> Reply {
         let conflict = || error_at(0, 0, "someone else has just changed it; try again");
         if saved { Reply::warnings(warnings) } else { Reply::problems(vec![conflict()]) }
@@ -166,7 +168,8 @@ impl Steps<'_> {
         }
     }
 
-    /// Uploads a picture. The dry run gets only its first bytes, because all pictures together may not fit in one request.
+    /// Uploads a picture. The dry run gets only its first bytes, because all pictures together may
+    /// not fit in one request.
     fn save_picture(&self, name: &str, data: Bytes) -> Step {
         let put = |data: Bytes| {
             let request =
@@ -185,7 +188,8 @@ impl Steps<'_> {
     }
 
     fn save_integration(&self, mut new: v1::PutIntegrationRequest, old: Option<&Content>) -> Step {
-        // The server keeps settings that a request omits, so those removed from the file must be cleared explicitly.
+        // The server keeps settings that a request omits, so those removed from the file must be
+        // cleared explicitly.
         if let Some(Content::Integration(old)) = old {
             for setting in old.settings.keys() {
                 new.settings.entry(setting.clone()).or_default();
@@ -215,8 +219,8 @@ impl Steps<'_> {
                 rpc::templates::Put,
                 request!(self, PutTemplateRequest { name, text, expected_revision }),
                 |mut put| {
-                    // Drop the warnings about journeys that use this template, since this run may change them too.
-                    // `check_templates` repeats the check after all changes.
+                    // Drop the warnings about journeys that use this template, since this run may
+                    // change them too. `check_templates` repeats the check after all changes.
                     let early = put.template.unwrap_or_default().journey_warnings;
                     put.warnings.retain(|warning| !early.contains(warning));
                     Reply::unless_conflict(put.saved, put.warnings)
@@ -253,9 +257,11 @@ impl Steps<'_> {
                 text,
                 tests: journey.stored_tests().unwrap_or_default().to_owned(),
                 note: self.note.to_owned(),
-                // Skip this check for a new journey, because a deleted one with the same name still has a live version.
+                // Skip this check for a new journey, because a deleted one with the same name still
+                // has a live version.
                 expected_live: u32::try_from(state.revision).ok().filter(|live| *live > 0),
-                // Pass the current share, or publishing just to update the tests would end a gradual rollout.
+                // Pass the current share, or publishing just to update the tests would end a
+                // gradual rollout.
                 share: state.rollout.map(|rollout| rollout.share)
             }
         );
@@ -351,8 +357,8 @@ pub(super) fn check_templates(workspace: &str) -> Step {
     })
 }
 
-/// Turns a missing-template warning into an error. Publishing tolerates it because the template can be saved later, but a
-/// directory must be complete.
+/// Turns a missing-template warning into an error. Publishing tolerates it because the template can
+/// be saved later, but a directory must be complete.
 fn strict(mut problem: v1::Problem) -> v1::Problem {
     problem.warning &= !sojourn_proto::legacy::is_missing_template(&problem);
     problem

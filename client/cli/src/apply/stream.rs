@@ -18,8 +18,8 @@ pub(super) fn read(node: Node) -> Parsed<v1::EventStream> {
 }
 
 pub(super) fn write(stream: &v1::EventStream) -> Yaml {
-    // Destructure without `..`, so that a new API field causes a compile error. If it were left out, `apply` would silently
-    // reset it.
+    // Destructure without `..`, so that a new API field causes a compile error. If it were left
+    // out, `apply` would silently reset it.
     let v1::EventStream { name, endpoint, journeys, types, include_imported, batch_size } = stream;
     Yaml::map()
         .with("stream", name)

@@ -20,7 +20,8 @@ pub(super) fn parse(text: &str) -> Parsed<Node> {
     document::read(text).map_err(|error| error_at(error.line, error.column, error.message))
 }
 
-/// Replaces each `{ per_workspace: { NAME: VALUE, … } }` with one workspace's value. Returns whether there were any.
+/// Replaces each `{ per_workspace: { NAME: VALUE, … } }` with one workspace's value. Returns
+/// whether there were any.
 pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
     const KEY: &str = "per_workspace";
     let mut varies = false;
@@ -78,7 +79,8 @@ pub(super) fn converted<T>(
     convert(&text(node)?).map_err(|why| error_at(line, column, why))
 }
 
-/// Reads a positive number. Zero is rejected, because the API would silently treat it as the default.
+/// Reads a positive number. Zero is rejected, because the API would silently treat it as the
+/// default.
 pub(super) fn positive<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
     converted(node, |text| {
         let number = text.parse().ok().filter(|number| *number > T::default());
@@ -319,7 +321,8 @@ fn fits_a_block(text: &str) -> bool {
         && !text.lines().any(is_blank)
 }
 
-/// Formats a string as a single-line YAML scalar, quoted unless it is certainly safe without quotes.
+/// Formats a string as a single-line YAML scalar, quoted unless it is certainly safe without
+/// quotes.
 fn scalar(text: &str) -> String {
     let is_word = |word: &&str| text.eq_ignore_ascii_case(word);
     let is_plain = text.starts_with(|c: char| c.is_alphabetic() || c == '/')

@@ -25,7 +25,8 @@ pub struct EnrolArgs {
     /// Wait until the batch ends; exits with code 1 unless it completes without refusals
     #[arg(long)]
     wait: bool,
-    /// Idempotency key; repeating the command with the same ID finds the same batch [default: a new ID]
+    /// Idempotency key; repeating the command with the same ID finds the same batch [default: a new
+    /// ID]
     #[arg(long, value_name = "ID")]
     command_id: Option<String>,
     #[command(flatten)]

@@ -1,4 +1,5 @@
-//! What `audience enrol` and `broadcast send` share: waiting for the audience, and printing whom they would reach.
+//! What `audience enrol` and `broadcast send` share: waiting for the audience, and printing whom
+//! they would reach.
 
 use super::POLL;
 use crate::table::{Align, Table};
@@ -36,7 +37,8 @@ pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
     })
 }
 
-/// Builds a table of how many members would be reached or excluded. `reached` labels the row of those reached.
+/// Builds a table of how many members would be reached or excluded. `reached` labels the row of
+/// those reached.
 pub(crate) fn table(reach: &v1::AudienceReach, reached: &str) -> Table {
     let members = show::count(reach.members);
     let mut table = Table::new(&[("members", Align::Left), (&members, Align::Right)]);

@@ -12,8 +12,8 @@ use sojourn_sdk::Client;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The longest time, in microseconds, between a row's timestamp and its commit. Rows from this period before an export may
-/// legitimately be missing from it.
+/// The longest time, in microseconds, between a row's timestamp and its commit. Rows from this
+/// period before an export may legitimately be missing from it.
 const COMMIT_MICROS: i64 = 60_000_000;
 
 /// The hash and expiry of each row, by shard and number.

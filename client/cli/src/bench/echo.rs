@@ -1,5 +1,6 @@
-//! The benchmark baseline: a tonic server that accepts the same messages as a real one and immediately returns a
-//! receipt of typical size. Like a real server, it runs in its own process, so it competes for CPU in the same way.
+//! The benchmark baseline: a tonic server that accepts the same messages as a real one and
+//! immediately returns a receipt of typical size. Like a real server, it runs in its own process,
+//! so it competes for CPU in the same way.
 
 use crate::Output;
 use crate::exit::{CliError, Exit};
@@ -115,7 +116,8 @@ pub(super) async fn start() -> Result<
 pub(super) struct Child {
     pub url: String,
     pub pid: Option<u32>,
-    /// Keeps the child's stdin open, since the child exits when it closes. Dropping this kills the process.
+    /// Keeps the child's stdin open, since the child exits when it closes. Dropping this kills the
+    /// process.
     _process: Option<tokio::process::Child>,
 }
 

@@ -1,5 +1,6 @@
-//! The load generator, shared by the server and echo runs. In a closed loop, each virtual client sends its next signal
-//! when the previous one is answered. In an open loop, signals start on schedule regardless of responses.
+//! The load generator, shared by the server and echo runs. In a closed loop, each virtual client
+//! sends its next signal when the previous one is answered. In an open loop, signals start on
+//! schedule regardless of responses.
 
 mod stream;
 
@@ -17,8 +18,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::Status;
 
-/// The maximum number of signals in flight in an open loop. Beyond it, the sender slows down. Latencies still show the delay,
-/// because they are measured from the scheduled start.
+/// The maximum number of signals in flight in an open loop. Beyond it, the sender slows down.
+/// Latencies still show the delay, because they are measured from the scheduled start.
 const OPEN_MAX: usize = 20_000;
 /// How long to wait for outstanding responses at the end of a run.
 const LAST_ANSWERS: Duration = Duration::from_secs(10);
@@ -61,7 +62,8 @@ pub(super) fn signal(load: &Load, customer_number: usize, kind: &str, id: String
     }
 }
 
-/// The connections to the server or the echo server. For a cluster, each node that owns a shard has its own set.
+/// The connections to the server or the echo server. For a cluster, each node that owns a shard has
+/// its own set.
 pub(super) struct Connections {
     target: Target,
     nodes: Vec<(Address, Vec<Channel>)>,
@@ -84,8 +86,8 @@ impl Connections {
         Connections::to(target, vec![url.into()], count, None).await
     }
 
-    /// Connects to the client's cluster, so that each signal goes straight to its customer's owner. Falls back to the client's
-    /// server if that reports no topology.
+    /// Connects to the client's cluster, so that each signal goes straight to its customer's owner.
+    /// Falls back to the client's server if that reports no topology.
     pub async fn of_cluster(client: &Client, count: usize) -> Result<Connections, CliError> {
         let view = client.nodes().view();
         let mut addresses: Vec<Address> = view.owning().into_iter().cloned().collect();
@@ -119,7 +121,8 @@ impl Connections {
         Ok(Connections { target, nodes, cluster, next_id: Arc::new(AtomicU64::new(0)) })
     }
 
-    /// Assigns customers to their current owners. If the owner is unknown, any node will forward the signal.
+    /// Assigns customers to their current owners. If the owner is unknown, any node will forward
+    /// the signal.
     fn shares(&self, load: &Load) -> Shares {
         let view = self.cluster.as_ref().map(|c| c.nodes().view());
         let count = self.nodes.len();
@@ -203,7 +206,8 @@ impl Connections {
         let first = Instant::now();
         let begin = first + load.warm_up;
         let end = begin + load.measured;
-        // Calls return only their latency, because creating and merging a `Run`'s histogram costs more than the call.
+        // Calls return only their latency, because creating and merging a `Run`'s histogram costs
+        // more than the call.
         let mut calls: JoinSet<Option<Result<Duration, String>>> = JoinSet::new();
         let mut all = Run::new();
         let count = |all: &mut Run, done| match done {
@@ -333,7 +337,8 @@ fn joined(all: &mut Run, done: Result<Run, tokio::task::JoinError>) {
     }
 }
 
-/// Cycles through a virtual client's customers. Clients share no customers unless they outnumber them.
+/// Cycles through a virtual client's customers. Clients share no customers unless they outnumber
+/// them.
 struct Turn {
     slot: usize,
     at: usize,
@@ -342,7 +347,8 @@ struct Turn {
 }
 
 impl Turn {
-    /// Creates the cycle for virtual client `slot` out of `step` clients. There must be at least one customer.
+    /// Creates the cycle for virtual client `slot` out of `step` clients. There must be at least
+    /// one customer.
     fn new(slot: usize, step: usize, customers: usize) -> Turn {
         Turn { slot: slot % customers, at: slot % customers, step, customers }
     }

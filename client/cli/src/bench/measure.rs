@@ -1,11 +1,12 @@
-//! Benchmark measurements: latencies, counts, and a process's CPU time and memory. Process statistics are available
-//! only on Linux.
+//! Benchmark measurements: latencies, counts, and a process's CPU time and memory. Process
+//! statistics are available only on Linux.
 
 use crate::exit::CliError;
 use hdrhistogram::Histogram;
 use std::time::Duration;
 
-/// Clock ticks per second in `/proc/<pid>/stat`: 100 on every Linux (USER_HZ is part of its interface).
+/// Clock ticks per second in `/proc/<pid>/stat`: 100 on every Linux (USER_HZ is part of its
+/// interface).
 const TICKS: f64 = 100.0;
 
 #[derive(Clone, Debug)]
@@ -101,7 +102,8 @@ pub(super) fn median(values: &[f64]) -> f64 {
 /// CPU seconds that a process has used so far.
 pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
     let text = read(pid, "stat")?;
-    // The name in parentheses may contain spaces, so count from its end. utime and stime are fields 14 and 15.
+    // The name in parentheses may contain spaces, so count from its end. utime and stime are fields
+    // 14 and 15.
     let fields = text.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks = |place: usize| fields.split_ascii_whitespace().nth(place - 3)?.parse::<f64>().ok();
     match (ticks(14), ticks(15)) {

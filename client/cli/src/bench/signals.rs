@@ -1,4 +1,5 @@
-//! `bench signals`: alternates echo and server runs at each concurrency level and prints the results.
+//! `bench signals`: alternates echo and server runs at each concurrency level and prints the
+//! results.
 
 use super::echo::Child;
 use super::load::{self, Connections, Load, Target};

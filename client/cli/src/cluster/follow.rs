@@ -101,7 +101,8 @@ pub(super) async fn change(
         let status = follower.next(output).await?;
         change = match status.change {
             Some(now) if now.id == id => now,
-            // The responding node may not know of our change yet, or may know of a later one. The start times tell which.
+            // The responding node may not know of our change yet, or may know of a later one. The
+            // start times tell which.
             Some(later) if later.begun_at > change.begun_at => {
                 return Err(CliError::new(
                     Exit::Unknown,

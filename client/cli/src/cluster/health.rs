@@ -1,5 +1,5 @@
-//! Determines whether a cluster is healthy. Current nodes report this themselves; for older nodes, it is derived from
-//! their shards.
+//! Determines whether a cluster is healthy. Current nodes report this themselves; for older nodes,
+//! it is derived from their shards.
 
 use super::text;
 use sojourn_proto::v1::{self, HealthLevel};
@@ -39,7 +39,8 @@ pub(super) fn is_well(status: &v1::ClusterStatus) -> bool {
     verdict(status) == "well"
 }
 
-/// The problems with their advice, the last backup and the feature level. Each starts with a newline.
+/// The problems with their advice, the last backup and the feature level. Each starts with a
+/// newline.
 pub(super) fn lines(status: &v1::ClusterStatus) -> String {
     let problems = status
         .problems

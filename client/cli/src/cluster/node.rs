@@ -31,8 +31,8 @@ impl Node {
     }
 }
 
-/// Looks up a node's ID by name. The name can be ambiguous: a node that has lost its disk shares it with its replacement until
-/// it is removed.
+/// Looks up a node's ID by name. The name can be ambiguous: a node that has lost its disk shares it
+/// with its replacement until it is removed.
 fn find(nodes: &[NodeStatus], name: &str) -> Result<u64, String> {
     let all = nodes.iter().filter_map(|node| node.info.as_ref());
     let ids = Vec::from_iter(all.filter(|node| node.name == name).map(|node| node.id));

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 /// The pause before asking again about an unfinished repair.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How far the cluster's time may be behind this computer's without a confirmation, in microseconds.
+/// How far the cluster's time may be behind this computer's without a confirmation, in
+/// microseconds.
 const BEHIND_MAX: i64 = 60_000_000;
 
 /// `sojourn cluster repair-time`.
@@ -33,8 +34,8 @@ pub(super) async fn run(
         .map(|shard| shard.shard)
         .collect();
     if !args.yes && !ahead.is_empty() {
-        // If the nodes' clocks are slow, healthy shards appear to be ahead, and repairing them would fire their timers early.
-        // So confirm the cluster's time first.
+        // If the nodes' clocks are slow, healthy shards appear to be ahead, and repairing them
+        // would fire their timers early. So confirm the cluster's time first.
         let time = show::time(Some(status.at));
         let answer = output.confirm(&format!("The cluster's time is {time}. Is that right?"));
         if !answer.unwrap_or(now - status.at <= BEHIND_MAX) {

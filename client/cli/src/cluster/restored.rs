@@ -8,8 +8,8 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;
 
-/// The maximum age, in microseconds, at which a backup's consent log counts as complete. An older log may have stopped while
-/// the original cluster was still recording opt-outs.
+/// The maximum age, in microseconds, at which a backup's consent log counts as complete. An older
+/// log may have stopped while the original cluster was still recording opt-outs.
 const FRESH_FOR: i64 = 120_000_000;
 
 /// `sojourn cluster begin-restored`.

@@ -12,10 +12,12 @@ use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("step").required(true).args(["check", "finish"]))]
 pub struct UpgradeArgs {
-    /// Check that nodes can be restarted one by one, and show the next step; exits with code 1 if a check fails
+    /// Check that nodes can be restarted one by one, and show the next step; exits with code 1 if a
+    /// check fails
     #[arg(long)]
     check: bool,
-    /// Raise the feature level once every node runs the new version; nodes cannot be rolled back afterwards
+    /// Raise the feature level once every node runs the new version; nodes cannot be rolled back
+    /// afterwards
     #[arg(long)]
     finish: bool,
     #[command(flatten)]
@@ -44,8 +46,8 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-/// Describes the response to `--finish`. A node of an earlier release reports success at the highest level that it
-/// supports, even if the other nodes have been upgraded.
+/// Describes the response to `--finish`. A node of an earlier release reports success at the
+/// highest level that it supports, even if the other nodes have been upgraded.
 fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
     const ADVICE: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
     match (previous < level, level < NEWEST_LEVEL) {

@@ -1,4 +1,5 @@
-//! The `--column` flag of `customer enrol` and `customer import`, and how they show a file's columns.
+//! The `--column` flag of `customer enrol` and `customer import`, and how they show a file's
+//! columns.
 
 use crate::exit::CliError;
 use crate::table::{Align, Table};

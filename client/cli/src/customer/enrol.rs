@@ -33,8 +33,8 @@ pub struct EnrolArgs {
     file: PathBuf,
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
-    /// ROLE is key, identifier, attribute, data or ignore. FORMAT is text, number, boolean, date, time, day-first or
-    /// month-first.
+    /// ROLE is key, identifier, attribute, data or ignore. FORMAT is text, number, boolean, date,
+    /// time, day-first or month-first.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
     #[command(flatten)]
@@ -207,7 +207,8 @@ async fn read(
         let text = format!("{path}: {} (see --column)", file.problem);
         return Err(CliError::usage(text));
     }
-    // An older server ignores `--consent`, and would contact the people whom it is meant to exclude.
+    // An older server ignores `--consent`, and would contact the people whom it is meant to
+    // exclude.
     if file.consent_columns.is_empty()
         && request.consent.iter().any(|answer| !answer.ends_with("ignore"))
     {

@@ -1,5 +1,5 @@
-//! `customer import`: creates or updates the customers in a contact list. The file is read here and sent in batches, so
-//! it can be much larger than an upload.
+//! `customer import`: creates or updates the customers in a contact list. The file is read here and
+//! sent in batches, so it can be much larger than an upload.
 
 mod summary;
 
@@ -27,7 +27,8 @@ const BATCH: usize = 1_000;
 const BATCH_BYTES: usize = 1 << 20;
 /// The maximum number of concurrent requests.
 const REQUESTS: usize = 4;
-/// How long to retry a batch that makes no progress because the server is busy, and the pause between attempts.
+/// How long to retry a batch that makes no progress because the server is busy, and the pause
+/// between attempts.
 const PATIENCE: Duration = Duration::from_secs(300);
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -39,7 +40,8 @@ pub struct ImportArgs {
     file: PathBuf,
     /// Override the proposed use of a column, as HEADING=ROLE[:NAME[:FORMAT]]
     ///
-    /// ROLE is key, identifier, attribute or ignore. FORMAT is text, number, boolean, date, time, day-first or month-first.
+    /// ROLE is key, identifier, attribute or ignore. FORMAT is text, number, boolean, date, time,
+    /// day-first or month-first.
     #[arg(long, value_name = "USE")]
     column: Vec<String>,
     #[command(flatten)]

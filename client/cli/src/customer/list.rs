@@ -13,7 +13,8 @@ const PAGE: usize = 1_000;
 /// `sojourn customer list`.
 #[derive(Debug, clap::Args)]
 pub struct ListArgs {
-    /// Words that must all occur in a customer's identifiers or attributes; NAME=TEXT searches only that field
+    /// Words that must all occur in a customer's identifiers or attributes; NAME=TEXT searches only
+    /// that field
     #[arg(value_name = "WORD")]
     search: Vec<String>,
     /// Maximum number of results; 0 means no limit

@@ -42,7 +42,8 @@ pub struct EraseArgs {
     /// List the records that carry the identifier, and erase nothing
     #[arg(long)]
     dry_run: bool,
-    /// Reason for the receipt, such as a ticket number; it is kept forever, so do not name the customer
+    /// Reason for the receipt, such as a ticket number; it is kept forever, so do not name the
+    /// customer
     #[arg(long, value_name = "TEXT", required_unless_present = "dry_run")]
     reason: Option<String>,
     /// Purge the nodes' files at once instead of within a day
@@ -54,7 +55,8 @@ pub struct EraseArgs {
     /// Do not ask for confirmation
     #[arg(long, short)]
     yes: bool,
-    /// Idempotency key; repeating a command with the same ID returns the same receipt [default: a new ID]
+    /// Idempotency key; repeating a command with the same ID returns the same receipt [default: a
+    /// new ID]
     #[arg(long = "command-id", value_name = "ID")]
     command_id: Option<String>,
     #[command(flatten)]
@@ -66,16 +68,19 @@ pub struct EraseArgs {
 pub struct ErasureArgs {
     /// The ID of the receipt
     id: String,
-    /// Wait up to this many seconds for the nodes to purge; exits with code 1 unless the receipt is then complete
+    /// Wait up to this many seconds for the nodes to purge; exits with code 1 unless the receipt is
+    /// then complete
     #[arg(long, value_name = "SECONDS")]
     wait: Option<u32>,
-    /// Make every node search for this identifier of the customer; exits with code 1 if any of their data remains
+    /// Make every node search for this identifier of the customer; exits with code 1 if any of
+    /// their data remains
     #[arg(long, value_name = "NAME=VALUE")]
     verify: Option<Identifier>,
     /// Record that you have done what the receipt asks for, which completes it
     #[arg(long, value_name = "TEXT")]
     confirm: Option<String>,
-    /// With --confirm: the unreachable backup locations no longer exist, so later erasures can skip them
+    /// With --confirm: the unreachable backup locations no longer exist, so later erasures can skip
+    /// them
     #[arg(long, requires = "confirm")]
     forget_locations: bool,
     #[command(flatten)]
@@ -129,7 +134,8 @@ pub(super) async fn erase(
         records::preview(&found.map_err(CliError::reading)?, output);
         return Ok(());
     }
-    // If the search fails, the server can still erase the customer by their key, and the receipt says what is missing.
+    // If the search fails, the server can still erase the customer by their key, and the receipt
+    // says what is missing.
     let question = match &found {
         Ok(found) => records::question(&found.records),
         Err(error) => format!(

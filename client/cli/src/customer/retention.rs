@@ -1,4 +1,5 @@
-//! `customer retention` and `customer history-retention`, which erase inactive customers and delete old history.
+//! `customer retention` and `customer history-retention`, which erase inactive customers and delete
+//! old history.
 
 use crate::exit::CliError;
 use crate::show::{self, count};
@@ -14,8 +15,9 @@ pub enum RetentionCommand {
     Show,
     /// Erase customers every day once they have been inactive for this many days
     ///
-    /// A first or shorter period takes effect only after a dry run, which shows how many customers it would erase. In a
-    /// terminal, the command then asks. Elsewhere, pass the dry run's code with --confirm.
+    /// A first or shorter period takes effect only after a dry run, which shows how many customers
+    /// it would erase. In a terminal, the command then asks. Elsewhere, pass the dry run's code
+    /// with --confirm.
     #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Keep customers however long they have been inactive
@@ -29,8 +31,9 @@ pub enum HistoryCommand {
     Show,
     /// Delete history once it is this many days old, also for active customers
     ///
-    /// A first or shorter period takes effect only after a dry run, which shows what it would delete and which audiences look
-    /// back further. In a terminal, the command then asks. Elsewhere, pass the dry run's code with --confirm.
+    /// A first or shorter period takes effect only after a dry run, which shows what it would
+    /// delete and which audiences look back further. In a terminal, the command then asks.
+    /// Elsewhere, pass the dry run's code with --confirm.
     #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Keep history however old it is

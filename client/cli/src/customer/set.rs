@@ -11,7 +11,8 @@ pub struct SetArgs {
     /// The customer's key or a linked identifier
     #[arg(value_name = "NAME=VALUE")]
     customer: Identifier,
-    /// NAME=TEXT sets text, and NAME:=JSON any other value: name=Ada points:=120 vip:=true phone:=null
+    /// NAME=TEXT sets text, and NAME:=JSON any other value: name=Ada points:=120 vip:=true
+    /// phone:=null
     #[arg(value_name = "ATTRIBUTE", required = true, value_parser = attribute)]
     attributes: Vec<(String, Value)>,
 }
@@ -35,7 +36,8 @@ pub(super) async fn run(
     args: SetArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    // Check that the customer exists, because the signal would create a new one for a mistyped identifier.
+    // Check that the customer exists, because the signal would create a new one for a mistyped
+    // identifier.
     client.customer(&args.customer, Read::default()).await.map_err(CliError::reading)?;
     let attributes = Value::Object(args.attributes.into_iter().collect());
     let receipt = match client.set_attributes(&args.customer, &attributes).await? {

@@ -5,8 +5,8 @@ use crate::show;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error};
 
-/// Keeps the omitted limits of an integration's endpoint, because its vendor depends on them. For any other endpoint,
-/// returns a warning that names the limits that the update resets.
+/// Keeps the omitted limits of an integration's endpoint, because its vendor depends on them. For
+/// any other endpoint, returns a warning that names the limits that the update resets.
 pub(super) async fn keep_or_warn(
     client: &Client,
     new: &mut v1::Endpoint,
@@ -31,8 +31,8 @@ pub(super) async fn keep_or_warn(
     )))
 }
 
-/// Treats a denied or unsupported listing as empty. A caller may be allowed to save endpoints but not to list them, and older
-/// servers have no integrations.
+/// Treats a denied or unsupported listing as empty. A caller may be allowed to save endpoints but
+/// not to list them, and older servers have no integrations.
 fn if_readable<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError> {
     listed.or_else(|error| match error.code() {
         Code::Denied | Code::Unsupported => Ok(Vec::new()),

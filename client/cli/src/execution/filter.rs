@@ -43,8 +43,9 @@ pub struct FilterArgs {
     /// Only executions of this audience's current members
     #[arg(long, value_name = "NAME")]
     pub(super) audience: Vec<String>,
-    /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30 (days are in UTC, and
-    /// the last is included); either end can be omitted or be a time, an age or `now`
+    /// Only executions that started in this period, such as 7d, 2026-11-21 or
+    /// 2026-11-01..2026-11-30 (days are in UTC, and the last is included); either end can be
+    /// omitted or be a time, an age or `now`
     #[arg(long, value_name = "PERIOD", value_parser = period::past)]
     pub(super) started: Vec<v1::TimeRange>,
     /// Only executions that entered their current stage in this period

@@ -165,7 +165,8 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
     lines.join("\n")
 }
 
-/// Whether an event records internal state of the journey rules, rather than a fact about the customer.
+/// Whether an event records internal state of the journey rules, rather than a fact about the
+/// customer.
 fn is_note(event: &v1::Event) -> bool {
     use v1::event::What::Fact;
     matches!(&event.what, Some(Fact(fact)) if NoteKey::of(&fact.path).is_some())

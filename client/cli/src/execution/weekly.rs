@@ -22,7 +22,8 @@ pub struct WeeklyArgs {
     /// Time zone in which weeks start on Monday [default: the workspace's]
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// End with the week that contains this time, such as 2026-11-21 or 30d; in --time-zone unless it has an offset [default: now]
+    /// End with the week that contains this time, such as 2026-11-21 or 30d; in --time-zone unless
+    /// it has an offset [default: now]
     #[arg(long, value_name = "TIME")]
     at: Option<TimeArg>,
 }

@@ -1,7 +1,8 @@
 //! Exports to a file so that a crash at any point loses and repeats nothing.
 //!
-//! The pages are collected in a journal next to the file. Then the file appears, whole, the position is saved, and the
-//! journal is deleted. A run that finds a journal takes the remaining steps.
+//! The pages are collected in a journal next to the file. Then the file appears, whole, the
+//! position is saved, and the journal is deleted. A run that finds a journal takes the remaining
+//! steps.
 
 use super::journal::Journal;
 use super::pages::Pages;
@@ -21,7 +22,8 @@ const LOG_EVERY: Duration = Duration::from_secs(10);
 /// The first message of a journal.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Header {
-    /// The selection as it was typed. Relative times such as `30d` stay unresolved, so that a rerun compares equal.
+    /// The selection as it was typed. Relative times such as `30d` stay unresolved, so that a rerun
+    /// compares equal.
     #[prost(string, tag = "1")]
     request: String,
     #[prost(string, optional, tag = "2")]

@@ -1,5 +1,5 @@
-//! The file in which an export collects its pages. Each page is stored together with the cursor that follows it, so the
-//! export resumes exactly after the last intact one.
+//! The file in which an export collects its pages. Each page is stored together with the cursor
+//! that follows it, so the export resumes exactly after the last intact one.
 
 use prost::Message;
 use sha2::{Digest as _, Sha256};
@@ -11,7 +11,8 @@ use std::path::Path;
 const MAGIC: &[u8] = b"sojourn export 1\n";
 const CHECKSUM_BYTES: usize = 8;
 
-/// A sequence of messages, each preceded by its length and checksum. Only one process can have it open.
+/// A sequence of messages, each preceded by its length and checksum. Only one process can have it
+/// open.
 pub(super) struct Journal {
     file: File,
     /// The end of the last message that was read or written.
@@ -68,7 +69,8 @@ impl Journal {
         Ok(Some(message))
     }
 
-    /// Writes a message after the last one that was read or written, and drops whatever followed that.
+    /// Writes a message after the last one that was read or written, and drops whatever followed
+    /// that.
     pub fn append(&mut self, message: &impl Message) -> io::Result<()> {
         let body = message.encode_to_vec();
         let length = u32::try_from(body.len()).map_err(io::Error::other)?;

@@ -34,8 +34,8 @@ enum KeyKind {
     Browser,
 }
 
-/// `sojourn hook put NAME`. A hook maps payloads with JSON pointers such as `/data/email`, with a document, or as a write
-/// key for Segment's libraries.
+/// `sojourn hook put NAME`. A hook maps payloads with JSON pointers such as `/data/email`, with a
+/// document, or as a write key for Segment's libraries.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
     /// Hook name
@@ -50,17 +50,19 @@ pub struct PutArgs {
     /// JSON pointer to the signal type
     #[arg(long, default_value = "", hide_default_value = true, value_name = "POINTER")]
     type_at: String,
-    /// JSON pointer to a list of events, or '' if the body is the list; the other pointers then start at each event
+    /// JSON pointer to a list of events, or '' if the body is the list; the other pointers then
+    /// start at each event
     #[arg(long, value_name = "POINTER")]
     each: Option<String>,
-    /// Customer identifier and its JSON pointer, such as email=/data/email; the first is the customer key
+    /// Customer identifier and its JSON pointer, such as email=/data/email; the first is the
+    /// customer key
     #[arg(long, required_unless_present_any = ["file", "segment", "form"], value_name = "NAME=POINTER")]
     customer: Vec<Identifier>,
     /// Customer attribute and its JSON pointer
     #[arg(long, value_name = "NAME=POINTER")]
     attribute: Vec<Identifier>,
-    /// JSON pointer to the signal ID, or header:NAME; repeat it for an ID of several parts [default: the webhook-id header,
-    /// or an ID derived from the body]
+    /// JSON pointer to the signal ID, or header:NAME; repeat it for an ID of several parts
+    /// [default: the webhook-id header, or an ID derived from the body]
     #[arg(long, value_name = "POINTER")]
     id_at: Vec<String>,
     /// Make the type part of the ID of a hook that an earlier release created; new hooks always do
@@ -113,7 +115,8 @@ pub struct PutArgs {
     /// Trait that a browser key may set as a customer attribute
     #[arg(long = "trait", value_name = "NAME", requires = "segment", conflicts_with_all = ["customer", "file"])]
     traits: Vec<String>,
-    /// Create a public form, whose URL is safe to put in a web page; its field `email` identifies the customer
+    /// Create a public form, whose URL is safe to put in a web page; its field `email` identifies
+    /// the customer
     #[arg(
         long,
         requires = "redirect",
@@ -133,7 +136,8 @@ pub struct PutArgs {
     /// Maximum submissions per hour from one IP address, on each node [default: 20]
     #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
     per_source: Option<NonZeroU32>,
-    /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a signature or server key]
+    /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a
+    /// signature or server key]
     #[arg(long, default_value_t = 0.0, hide_default_value = true, value_name = "N")]
     rate: f64,
     #[command(flatten)]

@@ -20,8 +20,9 @@ pub(super) struct OptOuts {
 }
 
 impl OptOuts {
-    /// Records the opt-outs found so far, before the next row can trigger a message. In a history import, opt-out signals wait
-    /// for [`OptOuts::finish`]: history sends no messages, and earlier rows must not see a later opt-out.
+    /// Records the opt-outs found so far, before the next row can trigger a message. In a history
+    /// import, opt-out signals wait for [`OptOuts::finish`]: history sends no messages, and earlier
+    /// rows must not see a later opt-out.
     pub async fn before_row(
         &mut self,
         unwoken: &mut Unwoken,

@@ -1,4 +1,5 @@
-//! Finds the rows that belong to one person under different identifiers, so that they keep their order.
+//! Finds the rows that belong to one person under different identifiers, so that they keep their
+//! order.
 
 use crate::exit::CliError;
 use sojourn_formats::{People, ReadSettings};
@@ -20,7 +21,8 @@ pub(super) struct Linked {
 }
 
 impl Linked {
-    /// Scans the files that can be read twice. Returns `None` if the workspace does not link identifiers.
+    /// Scans the files that can be read twice. Returns `None` if the workspace does not link
+    /// identifiers.
     pub async fn scan(
         client: Client,
         files: &[PathBuf],
@@ -64,8 +66,9 @@ impl Linked {
         Ok(())
     }
 
-    /// Returns a row's ordering keys (lanes), one for each group of linked identifiers that it touches. A streamed row may join
-    /// groups that were separate until now, so it must wait for the earlier rows of all of them.
+    /// Returns a row's ordering keys (lanes), one for each group of linked identifiers that it
+    /// touches. A streamed row may join groups that were separate until now, so it must wait for
+    /// the earlier rows of all of them.
     pub async fn lanes(&mut self, signal: &Signal) -> Result<Vec<u64>, CliError> {
         let mut all = self.people.identifiers(signal);
         let mut unknown = all.clone();

@@ -51,7 +51,8 @@ impl OldRows {
         self.cutoff.is_some()
     }
 
-    /// Counts a row if it is old. Returns whether it could trigger a journey that the rows before it could not.
+    /// Counts a row if it is old. Returns whether it could trigger a journey that the rows before
+    /// it could not.
     pub fn see(&mut self, signal: &Signal) -> bool {
         let (Some(cutoff), Some(time)) = (self.cutoff, signal.wire.time) else {
             return false;
@@ -93,7 +94,8 @@ impl OldRows {
         }
     }
 
-    /// Returns a warning if old rows can trigger actions. `counted` is true if every row has been scanned.
+    /// Returns a warning if old rows can trigger actions. `counted` is true if every row has been
+    /// scanned.
     async fn warning(&mut self, client: &Client, counted: bool) -> Option<String> {
         const ADVICE: &str = "use --history to import them without actions";
         if self.by_type.is_empty() {

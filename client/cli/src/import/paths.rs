@@ -8,7 +8,8 @@ use sojourn_sdk::{Client, Code};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// Publishes a path definition of the types in these files, or adds them to the one that an earlier import published.
+/// Publishes a path definition of the types in these files, or adds them to the one that an earlier
+/// import published.
 pub(super) async fn keep(
     client: &Client,
     name: &str,
@@ -69,7 +70,8 @@ fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, 
     Ok(types)
 }
 
-/// Explains how to keep the signals that the server dropped because nothing uses them, if there are any.
+/// Explains how to keep the signals that the server dropped because nothing uses them, if there are
+/// any.
 pub(super) async fn hint(client: &Client, dropped: u64, output: &mut Output) {
     if dropped == 0 {
         return;

@@ -1,5 +1,5 @@
-//! Scans the files before sending anything, because a server processes signals in arrival order and they cannot be
-//! taken back.
+//! Scans the files before sending anything, because a server processes signals in arrival order and
+//! they cannot be taken back.
 
 use super::ImportArgs;
 use super::linked::Linked;
@@ -29,7 +29,8 @@ pub(super) struct Batch {
     pub by_time: bool,
     /// Whether the rows are sent as history, customer by customer.
     pub history: bool,
-    /// Whether the files were scanned in advance, so that warnings about their rows have already been printed.
+    /// Whether the files were scanned in advance, so that warnings about their rows have already
+    /// been printed.
     pub seen: bool,
 }
 
@@ -68,7 +69,8 @@ pub(super) fn plan(
         };
         files.iter().map(batch).collect::<Vec<_>>()
     };
-    // Skip the ordering scan if the user chose file order, or if an input such as stdin can be read only once.
+    // Skip the ordering scan if the user chose file order, or if an input such as stdin can be read
+    // only once.
     if order == Some(Order::File) || !files.iter().all(|path| path.is_file()) {
         if old.is_watching() {
             for path in files.iter().filter(|path| path.is_file()) {
@@ -126,7 +128,8 @@ pub(super) fn plan(
     Ok(batches)
 }
 
-/// Scans a file up to its end or its first read error, which is reported later, when the rows are sent.
+/// Scans a file up to its end or its first read error, which is reported later, when the rows are
+/// sent.
 fn look(
     path: &Path,
     mapping: &ReadSettings,
@@ -195,7 +198,8 @@ impl Batch {
         }
         let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
         if linked.is_some() {
-            // Rows can be grouped by person only after all input, including stdin, has been read, so sort them afterwards.
+            // Rows can be grouped by person only after all input, including stdin, has been read,
+            // so sort them afterwards.
             spool = Spool::new(false);
         } else if self.history {
             spool = spool.by_customer();
@@ -214,7 +218,8 @@ impl Batch {
                         spool.push(file, &row).map_err(|e| failed(&e))?;
                     }
                     Ok(None) => break,
-                    // Importing partial history would fire timers that the unread rows should have cancelled.
+                    // Importing partial history would fire timers that the unread rows should have
+                    // cancelled.
                     Err(e) if self.history => {
                         return Err(failed(&format_args!("{e}; nothing was imported")));
                     }

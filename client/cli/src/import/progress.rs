@@ -1,4 +1,5 @@
-//! A progress bar with the row count, rate and remaining time. It appears only when stderr is a terminal.
+//! A progress bar with the row count, rate and remaining time. It appears only when stderr is a
+//! terminal.
 
 use indicatif::{ProgressBar, ProgressStyle};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Saves an import's progress next to its data, so that it can resume after an interruption. Losing the file only costs
-//! time, because importing the same data again is safe.
+//! Saves an import's progress next to its data, so that it can resume after an interruption. Losing
+//! the file only costs time, because importing the same data again is safe.
 
 use super::plan::Batch;
 use super::summary::Summary;
@@ -23,14 +23,15 @@ pub(super) struct State {
     /// The file is recognised by its size and a hash of its first bytes.
     pub size: u64,
     pub beginning: String,
-    /// A hash of the whole file if its rows are sorted, because an edit anywhere can then move a row among those that a
-    /// resumed import skips. Older state files have none.
+    /// A hash of the whole file if its rows are sorted, because an edit anywhere can then move a
+    /// row among those that a resumed import skips. Older state files have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contents: Option<String>,
     /// Identifies the mapping and the workspace, since changing either produces different signals.
     pub mapping: String,
     pub workspace: String,
-    /// The ID of the cluster that received the rows. Empty if it is unknown, as in older state files.
+    /// The ID of the cluster that received the rows. Empty if it is unknown, as in older state
+    /// files.
     #[serde(default)]
     pub cluster: String,
     /// Whether rows are sent and counted in time order.
@@ -53,7 +54,8 @@ pub(super) struct Resume {
 }
 
 impl Resume {
-    /// Loads the saved progress, or starts afresh. The state file is `given`, or by default next to the data.
+    /// Loads the saved progress, or starts afresh. The state file is `given`, or by default next to
+    /// the data.
     pub fn open(
         data: &Path,
         given: Option<&Path>,

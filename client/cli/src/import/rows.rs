@@ -14,8 +14,8 @@ use sojourn_sdk::{Client, Code, Identifier, Outcome, Pending, Signal};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-/// The maximum number of pending rows. It exceeds the stream's window, so that the window stays full even though each customer
-/// has only one signal in flight.
+/// The maximum number of pending rows. It exceeds the stream's window, so that the window stays
+/// full even though each customer has only one signal in flight.
 const AHEAD: usize = 8_192;
 /// The maximum size of the pending rows. It is below the SDK's limit, so enqueuing never blocks.
 const AHEAD_BYTES: usize = 32 << 20;
@@ -41,14 +41,16 @@ enum Answer {
     Bad(RowError),
 }
 
-/// Returns a deadline that is effectively never reached, since the import has its own timeout. If a signal expired and the
-/// customer's next one were still sent, they could be processed out of order.
+/// Returns a deadline that is effectively never reached, since the import has its own timeout. If a
+/// signal expired and the customer's next one were still sent, they could be processed out of
+/// order.
 fn far() -> Instant {
     Instant::now() + Duration::from_secs(365 * 86_400)
 }
 
-/// If `signal` is the last in its customer's history, returns the end-of-history request to send should it be refused. The
-/// request has the same source, because the token may be restricted to that source.
+/// If `signal` is the last in its customer's history, returns the end-of-history request to send
+/// should it be refused. The request has the same source, because the token may be restricted to
+/// that source.
 fn ends_history_of(signal: &Signal, people: Option<&People>) -> Option<Signal> {
     if signal.wire.history() != v1::History::Last {
         return None;
@@ -103,7 +105,8 @@ impl Rows<'_> {
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
                         let ends_history = signal.and_then(|s| ends_history_of(s, people));
-                        // Check for old rows here too, because stdin could not be scanned in advance.
+                        // Check for old rows here too, because stdin could not be scanned in
+                        // advance.
                         if row.signal.as_ref().is_ok_and(|s| self.seen.old.see(s)) {
                             self.seen.old.warn(self.client, output).await;
                         }
@@ -158,7 +161,8 @@ impl Rows<'_> {
         }
     }
 
-    /// Queues a row behind the earlier rows of the same person, and then the requests that end their history.
+    /// Queues a row behind the earlier rows of the same person, and then the requests that end
+    /// their history.
     async fn enqueue(
         &mut self,
         signal: Signal,

@@ -25,7 +25,8 @@ pub(super) struct Rows {
     history: bool,
     /// The row after the one that was returned last.
     peeked: Option<sojourn_formats::Next>,
-    /// The identifiers grouped by person, for a history import into a workspace that links identifiers.
+    /// The identifiers grouped by person, for a history import into a workspace that links
+    /// identifiers.
     people: Option<Arc<People>>,
     /// The highest-ranking identifier of each earlier row of the current person.
     unfinished: BTreeSet<Identifier>,
@@ -78,8 +79,8 @@ pub(super) struct Next {
     /// The row's position in sending order, from 1, which is used for resuming.
     pub place: u64,
     pub row: Row,
-    /// The person's other identifiers, whose history also ends with this row. Each is ended explicitly, because a linking
-    /// conflict may have left it as a separate customer.
+    /// The person's other identifiers, whose history also ends with this row. Each is ended
+    /// explicitly, because a linking conflict may have left it as a separate customer.
     pub also_ends: BTreeSet<Identifier>,
 }
 

@@ -27,7 +27,8 @@ const ORDER: [&str; 10] = [
 pub(crate) struct Summary {
     /// Rows by fate; a duplicate counts as `duplicate`.
     fates: BTreeMap<String, u64>,
-    /// Rows by the fate of the signal when it was first processed. A duplicate counts under its original fate.
+    /// Rows by the fate of the signal when it was first processed. A duplicate counts under its
+    /// original fate.
     first: BTreeMap<String, u64>,
     /// Duplicates whose content differs from the original signal's.
     #[serde(default)]
@@ -142,7 +143,8 @@ impl Summary {
         })
     }
 
-    /// A table of results, followed by the failures. If there are duplicates, it shows their original fates too.
+    /// A table of results, followed by the failures. If there are duplicates, it shows their
+    /// original fates too.
     pub fn text(&self) -> String {
         let duplicates = self.fates.get("duplicate").copied().unwrap_or_default() > 0;
         let mut columns = vec![("fate", Align::Left), ("rows", Align::Right)];
@@ -153,8 +155,8 @@ impl Summary {
         let others = self.fates.keys().map(String::as_str).filter(|f| !ORDER.contains(f));
         for fate in ORDER.into_iter().chain(others) {
             if fate == "no_match" {
-                // Split `no_match` into kept and dropped signals. All duplicates count as kept, because the server does not
-                // remember dropped signals.
+                // Split `no_match` into kept and dropped signals. All duplicates count as kept,
+                // because the server does not remember dropped signals.
                 let all = |map: &BTreeMap<String, u64>| map.get(fate).copied().unwrap_or_default();
                 let dropped = all(&self.fates).saturating_sub(self.kept);
                 let first = all(&self.first).saturating_sub(dropped);

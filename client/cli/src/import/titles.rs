@@ -9,7 +9,8 @@ use sojourn_sdk::{Client, Code, Error};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Assigns signal types to the files' activities, taking into account the types that the workspace already has.
+/// Assigns signal types to the files' activities, taking into account the types that the workspace
+/// already has.
 pub(super) async fn assign_types(
     client: &Client,
     settings: &mut ReadSettings,
@@ -26,8 +27,9 @@ pub(super) async fn assign_types(
     let mut in_use = Vec::new();
     let is_titled = |activity: &String| titles.iter().any(|known| known.title == *activity);
     if activities.iter().any(|activity| !is_name(activity) && !is_titled(activity)) {
-        // The empty `put_titles` call tests whether the caller may save titles. If not, an untitled type may come from their
-        // own earlier import of the same activity, so existing types must not count as taken.
+        // The empty `put_titles` call tests whether the caller may save titles. If not, an untitled
+        // type may come from their own earlier import of the same activity, so existing types must
+        // not count as taken.
         let types = async {
             client.put_titles(Vec::new(), true, "").await?;
             client.signal_types(None).await

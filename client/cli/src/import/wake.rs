@@ -1,4 +1,5 @@
-//! Finds the live executions whose customers a history import has changed, and wakes them if asked to.
+//! Finds the live executions whose customers a history import has changed, and wakes them if asked
+//! to.
 
 use crate::exit::{CliError, Exit};
 use crate::{Output, show};
@@ -14,7 +15,8 @@ const CONCURRENCY: usize = 64;
 #[derive(Default)]
 pub(super) struct Unwoken {
     executions: BTreeSet<String>,
-    /// The customers to wake, each with the source of one of their rows, because the token may be restricted to that source.
+    /// The customers to wake, each with the source of one of their rows, because the token may be
+    /// restricted to that source.
     customers: BTreeMap<Identifier, String>,
     woken: usize,
 }

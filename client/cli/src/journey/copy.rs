@@ -23,7 +23,8 @@ pub struct CopyArgs {
     /// Overwrite the draft that the other workspace already has
     #[arg(long)]
     replace: bool,
-    /// Overwrite templates and layouts that differ there, which changes the emails of its live journeys at once
+    /// Overwrite templates and layouts that differ there, which changes the emails of its live
+    /// journeys at once
     #[arg(long)]
     replace_templates: bool,
     #[command(flatten)]

@@ -1,5 +1,5 @@
-//! `journey draft`: manages shared drafts. Each save names the revision that it was based on, which prevents lost
-//! updates.
+//! `journey draft`: manages shared drafts. Each save names the revision that it was based on, which
+//! prevents lost updates.
 
 use super::read;
 use crate::exit::{CliError, Exit};

@@ -17,7 +17,8 @@ pub struct MigrateArgs {
     name: String,
     #[command(flatten)]
     versions: VersionArgs,
-    /// Migrate only this percentage of customers: those who get the version with `journey publish --share`
+    /// Migrate only this percentage of customers: those who get the version with
+    /// `journey publish --share`
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(1..=100))]
     share: Option<u32>,
     #[command(flatten)]
@@ -91,7 +92,8 @@ pub(super) async fn rollback(
         ));
         return Ok(Exit::Done);
     }
-    // Publish first. Otherwise customers could enter the abandoned version after the batch has selected its executions.
+    // Publish first. Otherwise customers could enter the abandoned version after the batch has
+    // selected its executions.
     let request = v1::PublishRequest {
         text: wanted.text,
         actor: args.run.actor().to_owned(),
@@ -141,7 +143,8 @@ async fn show_plan(
     if !output.json() {
         output.data(plan::text(journey, migration, &plan));
     } else if !run.yes || !problems.is_empty() {
-        // With `--json`, print only one document: the plan if no batch will start, and otherwise the batch.
+        // With `--json`, print only one document: the plan if no batch will start, and otherwise
+        // the batch.
         output.value(&plan::json(journey, migration, &plan));
     }
     if problems.is_empty() {

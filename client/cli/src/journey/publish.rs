@@ -15,7 +15,8 @@ pub struct PublishArgs {
     /// Fail unless this version is live; 0 means that none has been published
     #[arg(long, value_name = "N")]
     expected_live: Option<u32>,
-    /// Give this version to only this percentage of entering customers; publish again to change it [default: 100]
+    /// Give this version to only this percentage of entering customers; publish again to change it
+    /// [default: 100]
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(..=100))]
     share: Option<u32>,
     /// Note to store with the version

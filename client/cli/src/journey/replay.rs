@@ -22,7 +22,8 @@ pub struct ReplayArgs {
     /// Maximum number of customers, taking those who started most recently [default: 1000]
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
-    /// Only customers who started at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in UTC unless it has an offset
+    /// Only customers who started at or after this time, such as 2026-11-21, 2026-11-21T10:00 or
+    /// 7d; in UTC unless it has an offset
     #[arg(long, value_name = "TIME")]
     since: Option<TimeArg>,
     /// Only customers who started before this time

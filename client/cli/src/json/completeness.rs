@@ -1,7 +1,8 @@
 //! Finds the fields of a protobuf message that its `--json` output leaves out.
 //!
-//! The output is written by hand because scripts depend on its names and on how it shows absent values, which differ from
-//! protobuf's own JSON. The tests that use this module fail when a new field is neither shown nor listed as omitted.
+//! The output is written by hand because scripts depend on its names and on how it shows absent
+//! values, which differ from protobuf's own JSON. The tests that use this module fail when a new
+//! field is neither shown nor listed as omitted.
 
 use prost::{Message, Name};
 use prost_reflect::{
@@ -49,7 +50,8 @@ fn scalar(kind: &Kind, is_second: bool) -> Value {
     }
 }
 
-/// A message with the leaf at `path`. Strings along the way are set too, because an empty ID can hide a whole message.
+/// A message with the leaf at `path`. Strings along the way are set too, because an empty ID can
+/// hide a whole message.
 fn sample(path: &[FieldDescriptor], is_second: bool) -> DynamicMessage {
     let (field, rest) = path.split_first().expect("a path is not empty");
     let mut message = DynamicMessage::new(field.parent_message().clone());
@@ -74,7 +76,8 @@ fn sample(path: &[FieldDescriptor], is_second: bool) -> DynamicMessage {
     message
 }
 
-/// The fields, as `Message.field`, whose value has no effect on the output. A hidden message counts as one field.
+/// The fields, as `Message.field`, whose value has no effect on the output. A hidden message counts
+/// as one field.
 pub(crate) fn omitted<M>(to_json: impl Fn(&M) -> serde_json::Value) -> BTreeSet<String>
 where
     M: Message + Name + Default,

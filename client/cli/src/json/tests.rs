@@ -18,13 +18,15 @@ fn only_the_listed_fields_are_omitted() {
     ];
     let omitted: std::collections::BTreeSet<_> = omitted.into_iter().flatten().collect();
     let expected = [
-        // The output shows these in another way: as an error, as `state.disabled`, by leaving the journey out, and as null.
+        // The output shows these in another way: as an error, as `state.disabled`, by leaving the
+        // journey out, and as null.
         "CommandResponse.content_differs",
         "CommandResponse.outdated",
         "Endpoint.disabled",
         "JourneyInfo.deleted",
         "Value.null",
-        // These fields vary even when the object is unchanged, so they would make the output unstable.
+        // These fields vary even when the object is unchanged, so they would make the output
+        // unstable.
         "Endpoint.put_at",
         "GetCustomerResponse.age_ms",
         "GetCustomerResponse.position",

@@ -1,4 +1,5 @@
-//! Selects the events that a path command analyses, and fetches reports on them from a file or a server.
+//! Selects the events that a path command analyses, and fetches reports on them from a file or a
+//! server.
 
 use super::found::{Found, is_one_report};
 use super::read::{self, Called, LeftOut};
@@ -20,7 +21,8 @@ const WARNINGS: &str = report::key::WARNINGS.name();
 /// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
 pub(super) struct LogArgs {
-    /// Event log (CSV, Excel, Parquet, JSON, XES or OCEL); - reads stdin [default: the signals on the server]
+    /// Event log (CSV, Excel, Parquet, JSON, XES or OCEL); - reads stdin [default: the signals on
+    /// the server]
     #[arg(value_name = "LOG")]
     pub log: Option<PathBuf>,
     /// Further event logs to analyse together with the first; rows that they share count once
@@ -53,14 +55,16 @@ pub(super) struct LogArgs {
     /// Ignore this activity; bank.* matches a prefix
     #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
     hide: Vec<String>,
-    /// Only the signals used by this journey (a file or a published name); `conformance` compares paths with its
-    /// transitions
+    /// Only the signals used by this journey (a file or a published name); `conformance` compares
+    /// paths with its transitions
     #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"], help_heading = HEADING)]
     pub model: Option<String>,
-    /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/reference/path-reports.md
+    /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see
+    /// docs/reference/path-reports.md
     #[arg(long, value_name = "CONDITION", help_heading = HEADING)]
     filter: Vec<String>,
-    /// Only paths that start at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in --time-zone (default UTC) unless it has an offset
+    /// Only paths that start at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in
+    /// --time-zone (default UTC) unless it has an offset
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     since: Option<String>,
     /// Only paths that start before this date or time
@@ -72,13 +76,15 @@ pub(super) struct LogArgs {
     /// Ignore events at or after this date or time
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     events_until: Option<String>,
-    /// Judge unfinished paths and periods at this time, or `now` [default: the time of the last event]
+    /// Judge unfinished paths and periods at this time, or `now` [default: the time of the last
+    /// event]
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     as_of: Option<String>,
     /// Count this activity as a conversion, instead of the configured goals
     #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
     goal: Vec<String>,
-    /// Sum and average this variable or property, such as event.amount, in the totals, pivot and attribution reports
+    /// Sum and average this variable or property, such as event.amount, in the totals, pivot and
+    /// attribution reports
     #[arg(long, value_name = "PROPERTY", help_heading = HEADING)]
     measure: Option<String>,
     #[command(flatten)]
@@ -121,8 +127,8 @@ pub(super) struct Opened {
 }
 
 impl LogArgs {
-    /// Returns the configuration file with the flags applied. `ages` controls whether times such as `7d` and `now` are
-    /// resolved.
+    /// Returns the configuration file with the flags applied. `ages` controls whether times such as
+    /// `7d` and `now` are resolved.
     pub fn config(&self, ages: Ages) -> Result<Value, CliError> {
         let mut config = match &self.config {
             Some(path) => config(path)?,
@@ -192,7 +198,8 @@ impl LogArgs {
         Ok(())
     }
 
-    /// A time flag as the configuration takes it. Local times stay as they are, because the report chooses the zone.
+    /// A time flag as the configuration takes it. Local times stay as they are, because the report
+    /// chooses the zone.
     fn time(&self, flag: &str, text: Option<&str>, ages: Ages) -> Result<Option<String>, CliError> {
         let Some(text) = text else {
             return Ok(None);
@@ -202,13 +209,15 @@ impl LogArgs {
             Ok(_) => Ok(Some(text.to_owned())),
             // Reports also accept a local time that is followed by the name of a zone.
             Err(_) if text.parse::<jiff::civil::DateTime>().is_ok() => Ok(Some(text.to_owned())),
-            // Use the same exit code as for any other invalid configuration: 2 with a file, and 1 with a server.
+            // Use the same exit code as for any other invalid configuration: 2 with a file, and 1
+            // with a server.
             Err(why) if self.log.is_some() => Err(CliError::usage(format!("{flag}: {why}"))),
             Err(why) => Err(CliError::no(format!("{flag}: {why}"))),
         }
     }
 
-    /// The noun for a report's cases. It is "paths" with a definition or journey, since one customer can then have several.
+    /// The noun for a report's cases. It is "paths" with a definition or journey, since one
+    /// customer can then have several.
     pub fn noun(&self) -> &'static str {
         if self.definition.is_some() || self.stages_of.is_some() { "paths" } else { "customers" }
     }

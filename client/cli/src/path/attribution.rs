@@ -19,8 +19,8 @@ const VALUE: &str = "total_conversion_value";
 /// `sojourn path attribution FILE`.
 #[derive(Debug, clap::Args)]
 pub struct AttributionArgs {
-    /// Table with the columns path (such as mail > ads > shop), total_conversions and, optionally, total_null
-    /// (customers who did not convert) and total_conversion_value; - reads stdin
+    /// Table with the columns path (such as mail > ads > shop), total_conversions and, optionally,
+    /// total_null (customers who did not convert) and total_conversion_value; - reads stdin
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
@@ -62,7 +62,8 @@ fn copy_of_pipe(file: &Path) -> std::io::Result<Option<NamedTempFile>> {
     Ok(Some(copy))
 }
 
-/// The columns with the conversions, the paths that did not convert, and the value of the conversions.
+/// The columns with the conversions, the paths that did not convert, and the value of the
+/// conversions.
 type Columns = [Option<String>; 3];
 
 fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError> {

@@ -1,4 +1,5 @@
-//! `path draft`: generates a journey from the most frequent paths and tests it on the customers who took them.
+//! `path draft`: generates a journey from the most frequent paths and tests it on the customers who
+//! took them.
 
 use super::asked::{LogArgs, invalid};
 use super::read::Called;
@@ -80,7 +81,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Displays how many customers take the same route through the drafted journey as they did in the log.
+/// Displays how many customers take the same route through the drafted journey as they did in the
+/// log.
 struct ProofText(Proof);
 
 impl std::fmt::Display for ProofText {

@@ -128,7 +128,8 @@ struct Events {
     reader: Reader,
     /// The fields that `--data` declares as times.
     listed_times: Vec<String>,
-    /// The cases, with the attributes of their first rows. `None` for tables, which have no cases of their own.
+    /// The cases, with the attributes of their first rows. `None` for tables, which have no cases
+    /// of their own.
     cases: Option<HashMap<String, Arc<Case>>>,
 }
 
@@ -179,7 +180,8 @@ impl Events {
     }
 }
 
-/// Moves the attributes that start with `case:` to the case. A value that differs from the case's stays with its event.
+/// Moves the attributes that start with `case:` to the case. A value that differs from the case's
+/// stays with its event.
 fn take_case(
     cases: &mut HashMap<String, Arc<Case>>,
     name: &str,

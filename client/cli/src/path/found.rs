@@ -6,8 +6,8 @@ use serde_json::Value;
 use sojourn_paths::report::key::{self, Key};
 use sojourn_paths::report::types::WarningRow;
 
-/// An object of reports by name, including `warnings`. It is kept as JSON so that `--json` prints exactly what the server
-/// sent, even if the server is of another version.
+/// An object of reports by name, including `warnings`. It is kept as JSON so that `--json` prints
+/// exactly what the server sent, even if the server is of another version.
 pub(super) struct Found(pub Value);
 
 impl Found {

@@ -1,5 +1,5 @@
-//! `path put`: saves shared drafts of path definitions. Each save names the revision that it was based on, which
-//! prevents lost updates.
+//! `path put`: saves shared drafts of path definitions. Each save names the revision that it was
+//! based on, which prevents lost updates.
 
 use crate::exit::CliError;
 use crate::journey::draft::named;

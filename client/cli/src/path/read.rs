@@ -1,5 +1,5 @@
-//! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the original activity
-//! names.
+//! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the
+//! original activity names.
 
 use super::asked::invalid;
 use crate::Output;
@@ -80,8 +80,8 @@ impl LeftOut {
     }
 }
 
-/// The first words of a message, without the value that it quotes and without numbers, so that rows which fail for the
-/// same reason have the same cause.
+/// The first words of a message, without the value that it quotes and without numbers, so that rows
+/// which fail for the same reason have the same cause.
 fn cause(message: &str) -> String {
     const WORDS: usize = 6;
     let mut rest = String::new();
@@ -138,8 +138,8 @@ pub(super) fn log(
             mapping.data = flags.mapping()?.data;
         }
         mapping.keep_types = called == Called::Texts;
-        // With several files, rows need IDs for deduplication: exports often overlap, and a server would count shared rows
-        // once.
+        // With several files, rows need IDs for deduplication: exports often overlap, and a server
+        // would count shared rows once.
         mapping.without_ids = files.len() == 1;
         inputs.push((path.as_path(), mapping));
     }
@@ -232,7 +232,8 @@ pub(super) fn log(
     Ok((sojourn_paths::report::excluding(&log, &query.exclude), left_out))
 }
 
-/// The name and the expression of each property to read. Reports warn about a variable that is not declared.
+/// The name and the expression of each property to read. Reports warn about a variable that is not
+/// declared.
 fn properties(query: &Query) -> Result<Vec<(String, String)>, CliError> {
     let mut all = Vec::new();
     for property in query.properties() {
@@ -283,7 +284,8 @@ fn each_row(
     Ok(reader)
 }
 
-/// Records a signal's properties. If it was not added as an event, they still change the variables of later events.
+/// Records a signal's properties. If it was not added as an event, they still change the variables
+/// of later events.
 fn set(
     signal: &Signal,
     is_added: bool,
@@ -350,7 +352,8 @@ impl<'a> Keys<'a> {
         }
     }
 
-    /// Adds the signal to the log as an event, unless the query excludes it. Returns whether it was added.
+    /// Adds the signal to the log as an event, unless the query excludes it. Returns whether it was
+    /// added.
     fn add(
         &self,
         signal: &Signal,

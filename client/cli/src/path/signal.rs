@@ -1,5 +1,6 @@
-//! `path signal`: sends a signal to the customers that match a filter. Each signal's ID is derived from the request and
-//! the customer, so repeating the command within `limits.dedup_seconds` reaches no one twice.
+//! `path signal`: sends a signal to the customers that match a filter. Each signal's ID is derived
+//! from the request and the customer, so repeating the command within `limits.dedup_seconds`
+//! reaches no one twice.
 
 use super::asked::{Ages, LogArgs, Wanted};
 use crate::exit::{CliError, Exit};
@@ -31,7 +32,8 @@ pub struct SignalArgs {
     /// Send the signal; without this flag, only count the recipients
     #[arg(long)]
     yes: bool,
-    /// Send even if the filter names an activity or variable that no path has, which is usually a typo
+    /// Send even if the filter names an activity or variable that no path has, which is usually a
+    /// typo
     #[arg(long)]
     allow_unknown: bool,
 }
@@ -52,8 +54,8 @@ pub(super) async fn run(
         }
         None => json!({}),
     };
-    // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so that repeating the command
-    // gives the same IDs and sends nothing twice.
+    // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so
+    // that repeating the command gives the same IDs and sends nothing twice.
     let mut config = args.log.config(Ages::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";

@@ -1,6 +1,6 @@
-//! Runs the simulation one customer at a time. Customers are independent, so the result is the same as running them
-//! together, and only one needs to be in memory. The exception is an entry cap: rows are then not grouped, and all count as
-//! one customer here.
+//! Runs the simulation one customer at a time. Customers are independent, so the result is the same
+//! as running them together, and only one needs to be in memory. The exception is an entry cap:
+//! rows are then not grouped, and all count as one customer here.
 
 use super::converted;
 use super::types::Types;

@@ -1,5 +1,5 @@
-//! Finds signal types that no journey uses but that nearly match one that does, such as by letter case or a missing
-//! prefix.
+//! Finds signal types that no journey uses but that nearly match one that does, such as by letter
+//! case or a missing prefix.
 
 use crate::{Output, show};
 use std::collections::{BTreeMap, BTreeSet};

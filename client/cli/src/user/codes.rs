@@ -19,7 +19,8 @@ pub enum CodesCommand {
     Status,
     /// Set up an authenticator app, or move to a new one
     ///
-    /// Shows a QR code, and asks for your password and a code from the app. Prints your recovery codes.
+    /// Shows a QR code, and asks for your password and a code from the app. Prints your recovery
+    /// codes.
     Enable,
     /// Turn off your one-time codes
     Disable,
@@ -100,7 +101,8 @@ pub(crate) async fn set_up(
     Ok((generated.key, prompt::line("Code from the app").await?))
 }
 
-/// Draws a QR code with two modules in each character, in black on white whatever the terminal's colours.
+/// Draws a QR code with two modules in each character, in black on white whatever the terminal's
+/// colours.
 fn draw(rows: &[String]) -> String {
     let is_dark = |row: usize, column: usize| {
         let module =

@@ -16,7 +16,8 @@ pub struct LoginArgs {
     /// Email address; asked for if omitted
     #[arg(value_name = "EMAIL")]
     email: Option<String>,
-    /// Log in through the console, for example with a login provider, and paste the code that it shows
+    /// Log in through the console, for example with a login provider, and paste the code that it
+    /// shows
     #[arg(long, conflicts_with = "email")]
     browser: bool,
 }
@@ -125,8 +126,8 @@ pub(super) async fn accept(
     save(&client, session, output)
 }
 
-/// Prompts for a one-time code if the login was refused for lack of one. Returns the authenticator key, if one had to be set
-/// up, and the code. Any other refusal is returned as an error.
+/// Prompts for a one-time code if the login was refused for lack of one. Returns the authenticator
+/// key, if one had to be set up, and the code. Any other refusal is returned as an error.
 async fn second_factor(
     refusal: sojourn_sdk::Error,
     client: &Client,

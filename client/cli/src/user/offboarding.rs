@@ -13,8 +13,8 @@ use sojourn_sdk::wire::{Offboarding, OffboardingItem, RemovePersonRequest, Remov
 pub enum OffboardingCommand {
     /// Remove a person from the workspace, and delete their account if they are in no other
     ///
-    /// Also ends their scheduled reports, their alert emails and the invitations that they issued. Lists their tasks, and the
-    /// tokens that they created.
+    /// Also ends their scheduled reports, their alert emails and the invitations that they issued.
+    /// Lists their tasks, and the tokens that they created.
     #[command(visible_alias = "delete")]
     Remove {
         #[command(flatten)]
@@ -31,7 +31,8 @@ pub enum OffboardingCommand {
     },
     /// Block a person in every workspace, but keep their account and profiles
     ///
-    /// Ends their sessions and the invitations that they issued. They get no reports or alerts until you enable them again.
+    /// Ends their sessions and the invitations that they issued. They get no reports or alerts
+    /// until you enable them again.
     Disable {
         #[command(flatten)]
         person: PersonArgs,

@@ -23,8 +23,8 @@ pub struct RestrictArgs {
     /// Turn the restriction on senders off
     #[arg(long, conflicts_with_all = ["allow_sender", "remove_sender", "clear_senders"])]
     any_sender: bool,
-    /// Allow requests to a host, its subdomains (`*.api.example`), an IP address, a network, or `public` for every public
-    /// address, with an optional port; can be repeated
+    /// Allow requests to a host, its subdomains (`*.api.example`), an IP address, a network, or
+    /// `public` for every public address, with an optional port; can be repeated
     #[arg(long, value_name = "HOST")]
     allow_destination: Vec<String>,
     /// Remove an allowed destination; can be repeated

@@ -19,9 +19,9 @@ const HANDOVER: usize = 1_024;
 
 /// Builds a client with custom settings.
 ///
-/// Unless you set a token, the client uses the first of `SOJOURN_TOKEN`, `SOJOURN_TOKEN_FILE` and the token that
-/// `sojourn login` saved for the server. It refuses to send a token to another machine without TLS, unless
-/// `SOJOURN_ALLOW_PLAIN` is 1.
+/// Unless you set a token, the client uses the first of `SOJOURN_TOKEN`, `SOJOURN_TOKEN_FILE` and
+/// the token that `sojourn login` saved for the server. It refuses to send a token to another
+/// machine without TLS, unless `SOJOURN_ALLOW_PLAIN` is 1.
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), sojourn_sdk::Error> {
@@ -61,7 +61,8 @@ impl Builder {
         self
     }
 
-    /// Sets the deadline for each call. The default is [`DEADLINE`] and the maximum is [`DEADLINE_MAX`].
+    /// Sets the deadline for each call. The default is [`DEADLINE`] and the maximum is
+    /// [`DEADLINE_MAX`].
     pub fn deadline(mut self, deadline: Duration) -> Builder {
         self.deadline = deadline;
         self
@@ -73,8 +74,8 @@ impl Builder {
         self
     }
 
-    /// Authenticates with the token in this file. The client notices when the file changes, so you can rotate the token
-    /// without a restart or a failed call.
+    /// Authenticates with the token in this file. The client notices when the file changes, so you
+    /// can rotate the token without a restart or a failed call.
     pub fn token_file(mut self, path: impl Into<PathBuf>) -> Builder {
         self.token = TokenSetting::File(path.into());
         self
@@ -86,13 +87,15 @@ impl Builder {
         self
     }
 
-    /// Trusts only the certificate authorities in this PEM file. The default is `SOJOURN_CA`, or else the system's.
+    /// Trusts only the certificate authorities in this PEM file. The default is `SOJOURN_CA`, or
+    /// else the system's.
     pub fn ca_file(mut self, path: impl Into<PathBuf>) -> Builder {
         self.tls.ca = Some(path.into());
         self
     }
 
-    /// Presents the certificate and private key in these PEM files. The default is `SOJOURN_CERT` and `SOJOURN_KEY`.
+    /// Presents the certificate and private key in these PEM files. The default is `SOJOURN_CERT`
+    /// and `SOJOURN_KEY`.
     pub fn client_certificate(
         mut self,
         cert: impl Into<PathBuf>,
@@ -106,8 +109,8 @@ impl Builder {
     /// Connects immediately, to the first server that responds.
     ///
     /// # Errors
-    /// [`Code::Invalid`] if an address, the deadline or the credentials cannot be used, or [`Code::Unreachable`] if no
-    /// server responds.
+    /// [`Code::Invalid`] if an address, the deadline or the credentials cannot be used, or
+    /// [`Code::Unreachable`] if no server responds.
     pub async fn connect(self) -> Result<Client, Error> {
         let (nodes, views) = self.nodes()?;
         if let Err(failed) = nodes.connect(self.deadline).await {
@@ -128,8 +131,8 @@ impl Builder {
         Ok(self.with(nodes, views))
     }
 
-    /// Creates a client that connects on its first call. Each call waits for a server until its deadline. This must be
-    /// called inside a tokio runtime.
+    /// Creates a client that connects on its first call. Each call waits for a server until its
+    /// deadline. This must be called inside a tokio runtime.
     ///
     /// # Errors
     /// [`Code::Invalid`] if an address, the deadline or the credentials cannot be used.

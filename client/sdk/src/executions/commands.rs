@@ -41,12 +41,12 @@ impl Command {
 }
 
 impl Client {
-    /// Moves an execution to a stage manually. With `run_actions`, it also runs the actions of the transition to that
-    /// stage, if there is one.
+    /// Moves an execution to a stage manually. With `run_actions`, it also runs the actions of the
+    /// transition to that stage, if there is one.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the execution has ended or is in another visit, or [`crate::Code::Invalid`] if the
-    /// stage does not exist.
+    /// [`crate::Code::Conflict`] if the execution has ended or is in another visit, or
+    /// [`crate::Code::Invalid`] if the stage does not exist.
     pub async fn override_(
         &self,
         execution: &ExecutionRef,
@@ -59,10 +59,12 @@ impl Client {
         self.call_at(rpc::executions::Override, self.place_of(execution), request).await
     }
 
-    /// Moves one execution to another version of its journey. To migrate many, use [`crate::BatchSpec::migration`].
+    /// Moves one execution to another version of its journey. To migrate many, use
+    /// [`crate::BatchSpec::migration`].
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the execution has ended, is on another version, or cannot continue on the new one.
+    /// [`crate::Code::Conflict`] if the execution has ended, is on another version, or cannot
+    /// continue on the new one.
     pub async fn migrate(
         &self,
         execution: &ExecutionRef,
@@ -131,11 +133,12 @@ impl Client {
     }
 
     /// Retries a failed action, even after its execution has ended. `action` is its number in
-    /// [`v1::Execution::failed`]. Set `new_key` to use a new idempotency key, in case the receiver has recorded the old
-    /// one as processed.
+    /// [`v1::Execution::failed`]. Set `new_key` to use a new idempotency key, in case the receiver
+    /// has recorded the old one as processed.
     ///
     /// # Errors
-    /// The same as [`Client::override_`], and [`crate::Code::Conflict`] if the action has not failed.
+    /// The same as [`Client::override_`], and [`crate::Code::Conflict`] if the action has not
+    /// failed.
     pub async fn retry_action(
         &self,
         execution: &ExecutionRef,

@@ -1,6 +1,6 @@
-//! FIFO queues (lanes) that keep each customer's signals in order. A signal joins one lane for each identifier that it is
-//! ordered by, and may be sent once it is at the front of all of them. Every lane is in submission order, so signals cannot
-//! deadlock.
+//! FIFO queues (lanes) that keep each customer's signals in order. A signal joins one lane for each
+//! identifier that it is ordered by, and may be sent once it is at the front of all of them. Every
+//! lane is in submission order, so signals cannot deadlock.
 
 use std::collections::{HashMap, VecDeque};
 

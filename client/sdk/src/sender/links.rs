@@ -1,4 +1,5 @@
-//! The sender's links: one bidirectional signal stream per node, reopened with backoff when it fails.
+//! The sender's links: one bidirectional signal stream per node, reopened with backoff when it
+//! fails.
 
 use super::DECODE_MAX;
 use super::routes::LinkId;
@@ -26,7 +27,8 @@ struct Stream {
     lost: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-/// A stream that is being opened. It is kept across loop iterations, so that other events do not restart it.
+/// A stream that is being opened. It is kept across loop iterations, so that other events do not
+/// restart it.
 type Opening = Pin<Box<dyn Future<Output = Result<Stream, Error>> + Send>>;
 
 enum State {
@@ -160,7 +162,8 @@ impl Link {
             },
             State::Open(stream) => match stream.answers.poll_next_unpin(context) {
                 Poll::Ready(Some(Ok(answers))) => match rejection(&answers) {
-                    // The token was rejected, but its file may have a new one. Reopen the stream and resend the signals.
+                    // The token was rejected, but its file may have a new one. Reopen the stream
+                    // and resend the signals.
                     Some(error) if self.transport.may_recover(&error) => Event::Broke(Some(error)),
                     _ => {
                         self.failures = 0;
@@ -186,7 +189,8 @@ impl Link {
     }
 }
 
-/// Returns the error of a signal that arrived after the stream's token was revoked, but before the stream was closed.
+/// Returns the error of a signal that arrived after the stream's token was revoked, but before the
+/// stream was closed.
 fn rejection(answers: &v1::StreamResponse) -> Option<Error> {
     answers.acks.iter().filter_map(|ack| ack.result.as_ref()?.result.as_ref()).find_map(|result| {
         match result {
@@ -200,8 +204,8 @@ fn rejection(answers: &v1::StreamResponse) -> Option<Error> {
     })
 }
 
-/// Opens a stream and waits for its headers. No signal is sent before they arrive, so a failure here never leaves an outcome
-/// unknown.
+/// Opens a stream and waits for its headers. No signal is sent before they arrive, so a failure
+/// here never leaves an outcome unknown.
 async fn open_stream(channel: Channel) -> Result<Stream, Error> {
     let (requests, receiver) = mpsc::unbounded_channel();
     let lost = Box::pin(presence::lost(channel.clone(), presence::WHILE_WAITING));
@@ -220,7 +224,8 @@ async fn open_stream(channel: Channel) -> Result<Stream, Error> {
 fn unreachable(status: &tonic::Status) -> Error {
     let error = Error::of_status(status);
     match error.code() {
-        // No signal has been sent yet, so report an unreachable node rather than an unknown outcome.
+        // No signal has been sent yet, so report an unreachable node rather than an unknown
+        // outcome.
         Code::Internal | Code::Cancelled | Code::Deadline | Code::Unreachable => {
             Error::no_answer(&root_cause(status))
         }

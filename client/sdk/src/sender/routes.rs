@@ -9,15 +9,16 @@ pub(crate) type LinkId = u32;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Routes {
-    /// Each shard's link. There is one entry if the topology is unknown, and none while no link is open.
+    /// Each shard's link. There is one entry if the topology is unknown, and none while no link is
+    /// open.
     by_shard: Vec<LinkId>,
     /// The open links, sorted.
     open: Vec<LinkId>,
 }
 
 impl Routes {
-    /// Routes each shard to its owner if that link is open. Other shards are spread over the open links, whose nodes forward
-    /// the signals.
+    /// Routes each shard to its owner if that link is open. Other shards are spread over the open
+    /// links, whose nodes forward the signals.
     pub fn new(view: &View, open: &BTreeMap<LinkId, Address>) -> Routes {
         let links: Vec<LinkId> = open.keys().copied().collect();
         let to = |shard: usize| {

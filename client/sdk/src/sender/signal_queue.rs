@@ -1,7 +1,9 @@
-//! The sender's queue of waiting and in-flight signals. It does no I/O and takes the time as an argument.
+//! The sender's queue of waiting and in-flight signals. It does no I/O and takes the time as an
+//! argument.
 //!
-//! Each customer has at most one signal in flight, across all nodes. This preserves their order when a signal is
-//! rejected for overload, resent after a broken connection, or redirected because its shard has moved.
+//! Each customer has at most one signal in flight, across all nodes. This preserves their order
+//! when a signal is rejected for overload, resent after a broken connection, or redirected because
+//! its shard has moved.
 
 use super::lanes::Lanes;
 use super::routes::{LinkId, Routes};
@@ -30,9 +32,11 @@ pub(crate) const GHOST: Duration = Duration::from_secs(60);
 /// The first pause before a signal is sent again; it doubles up to [`PAUSE_MAX`].
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
-/// How long to wait for a response before trying another link, if there is one. It doubles each time.
+/// How long to wait for a response before trying another link, if there is one. It doubles each
+/// time.
 pub(crate) const TRY: Duration = Duration::from_secs(2);
-/// How often to check for unresponsive links. It is also the timeout on a link that the signal's shard has moved away from.
+/// How often to check for unresponsive links. It is also the timeout on a link that the signal's
+/// shard has moved away from.
 const TRY_LOOK: Duration = Duration::from_millis(500);
 
 /// The sender's latest error, shared with its clients. A response clears it.
@@ -119,7 +123,8 @@ pub(crate) struct SignalQueue {
     entries: HashMap<u64, QueuedSignal>,
     customers: Lanes,
     routes: Routes,
-    /// The signals that each link can send. The oldest goes first, which suits callers that await results in order.
+    /// The signals that each link can send. The oldest goes first, which suits callers that await
+    /// results in order.
     ready: HashMap<LinkId, BinaryHeap<Reverse<u64>>>,
     /// Signals that are ready while no link is open. Like `ready`, this may have stale entries.
     homeless: Vec<u64>,
@@ -158,8 +163,8 @@ impl SignalQueue {
         self.sent.get(&link).is_none_or(|load| load.signals == 0)
     }
 
-    /// Reassigns the ready signals to their new links. Signals that are backing off because a node could not process them are
-    /// retried at once if another node is available.
+    /// Reassigns the ready signals to their new links. Signals that are backing off because a node
+    /// could not process them are retried at once if another node is available.
     pub fn set_routes(&mut self, routes: Routes) {
         if routes == self.routes {
             return;
@@ -268,7 +273,8 @@ impl SignalQueue {
             entry.state = State::Sent(link, now);
             load.signals += 1;
             load.bytes += entry.bytes;
-            // Schedule the timeout check even if this is the only link, since another may open before the response arrives.
+            // Schedule the timeout check even if this is the only link, since another may open
+            // before the response arrives.
             self.look_at.get_or_insert(now + TRY_LOOK);
             return Some(v1::StreamRequest {
                 number,
@@ -316,7 +322,8 @@ impl SignalQueue {
         if error.is_retryable() {
             let pause = pause(entry.attempts, error.retry_after());
             entry.attempts += 1;
-            // A node that knows no owner may be out of date, so try another. Retry an overloaded node.
+            // A node that knows no owner may be out of date, so try another. Retry an overloaded
+            // node.
             entry.avoid = (error.code() == Code::Unreachable).then_some(link);
             self.trouble.set(Some(error.clone()));
             entry.last = Some(error);
@@ -338,7 +345,8 @@ impl SignalQueue {
         }
     }
 
-    /// Resends a broken link's signals in their original order. They may already have been processed.
+    /// Resends a broken link's signals in their original order. They may already have been
+    /// processed.
     pub fn broke(&mut self, link: LinkId) {
         self.sent.remove(&link);
         let lost: Vec<u64> = self
@@ -355,7 +363,8 @@ impl SignalQueue {
         }
     }
 
-    /// Resends timed-out signals on another link, if there is one, since their node may be hung or partitioned.
+    /// Resends timed-out signals on another link, if there is one, since their node may be hung or
+    /// partitioned.
     fn ask_others(&mut self, now: Instant) {
         let mut mute = Vec::new();
         for (number, entry) in &mut self.entries {
@@ -437,15 +446,16 @@ impl SignalQueue {
         heaps.into_iter().flatten().min()
     }
 
-    /// Handles an expired deadline. A signal that a server may have processed is reported as unknown, and retried for [`GHOST`]
-    /// longer. Any other signal fails.
+    /// Handles an expired deadline. A signal that a server may have processed is reported as
+    /// unknown, and retried for [`GHOST`] longer. Any other signal fails.
     fn expire(&mut self, number: u64) {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
         };
         let sent = matches!(entry.state, State::Sent(..));
         if entry.reply.is_none() || !(entry.maybe || sent) {
-            // Either the retries after an unknown outcome have run out, or no server has seen the signal.
+            // Either the retries after an unknown outcome have run out, or no server has seen the
+            // signal.
             self.take_back(number);
             let error = self.not_sent(number);
             self.finish(number, Err(error));
@@ -487,8 +497,8 @@ impl SignalQueue {
         Error::new(Code::Overloaded, why)
     }
 
-    /// Delivers a signal's final result. `Ok` unblocks the customer's next signal. `Err` also fails the signals queued behind
-    /// this one, so that they cannot overtake it.
+    /// Delivers a signal's final result. `Ok` unblocks the customer's next signal. `Err` also fails
+    /// the signals queued behind this one, so that they cannot overtake it.
     fn finish(&mut self, number: u64, answer: Answer) {
         if answer.is_err() {
             let mut behind = BTreeSet::new();

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 /// The longest socket path that every Unix accepts.
 const PATH_BYTES: usize = 103;
 
-/// A socket path that fits in a socket address, valid until this value is dropped. On Linux, a long path is shortened by
-/// opening its directory and going through `/proc/self/fd`.
+/// A socket path that fits in a socket address, valid until this value is dropped. On Linux, a long
+/// path is shortened by opening its directory and going through `/proc/self/fd`.
 #[derive(Debug)]
 #[doc(hidden)]
 pub struct SocketPath {

@@ -1,4 +1,5 @@
-//! TLS for `https://` addresses. The files are read for each new connection, so they can be renewed in place.
+//! TLS for `https://` addresses. The files are read for each new connection, so they can be renewed
+//! in place.
 
 use super::variable;
 use crate::error::Advice;
@@ -87,7 +88,8 @@ impl TlsFiles {
 
 /// Returns the private key file that the environment names.
 ///
-/// For the program that it runs, `sojourn worker` sets `SOJOURN_KEY` to the call's idempotency key, which is not a file.
+/// For the program that it runs, `sojourn worker` sets `SOJOURN_KEY` to the call's idempotency key,
+/// which is not a file.
 pub fn private_key_file() -> Option<PathBuf> {
     let idempotency_key = variable("SOJOURN_IDEMPOTENCY_KEY");
     variable("SOJOURN_KEY")

@@ -14,8 +14,8 @@ use tonic::metadata::AsciiMetadataValue;
 const TOKEN_BYTES: usize = 4_096;
 /// How often a token file is read while the client is in use.
 const READ_EVERY: Duration = Duration::from_secs(1);
-/// How long calls are retried after a file's token is first rejected. The old token may be revoked just before the file
-/// is rewritten, and the new one takes a moment to reach every node.
+/// How long calls are retried after a file's token is first rejected. The old token may be revoked
+/// just before the file is rewritten, and the new one takes a moment to reach every node.
 const GRACE: Duration = Duration::from_secs(2);
 /// Rejections this far apart are unrelated, so each gets its own grace period.
 const UNRELATED_AFTER: Duration = Duration::from_secs(10);
@@ -136,7 +136,8 @@ impl Token {
 }
 
 impl State {
-    /// Rereads the token file. Keeps the current token if the file is missing or empty, as it briefly is while being replaced.
+    /// Rereads the token file. Keeps the current token if the file is missing or empty, as it
+    /// briefly is while being replaced.
     fn reload(&mut self, file: &Path) {
         self.read_at = Instant::now();
         if let Ok(header) = read(file)

@@ -6,8 +6,8 @@ use std::path::Path;
 
 const CACHE_BYTES: u64 = 1 << 20;
 
-/// Returns every chunk in a checkpoint directory, including those that no manifest refers to. Opening the store writes to
-/// it, so pass a copy.
+/// Returns every chunk in a checkpoint directory, including those that no manifest refers to.
+/// Opening the store writes to it, so pass a copy.
 ///
 /// # Errors
 /// The store cannot be read.

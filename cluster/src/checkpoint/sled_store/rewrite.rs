@@ -1,7 +1,8 @@
-//! Replaces sled's files with a copy of their live keys, because sled keeps deleted values in its files indefinitely.
+//! Replaces sled's files with a copy of their live keys, because sled keeps deleted values in its
+//! files indefinitely.
 //!
-//! The copy is made in `NAME.new`. `NAME` is then renamed to `NAME.old`, the copy to `NAME`, and the old files are
-//! deleted. [`recover`] finishes or discards a rewrite that a crash interrupted.
+//! The copy is made in `NAME.new`. `NAME` is then renamed to `NAME.old`, the copy to `NAME`, and
+//! the old files are deleted. [`recover`] finishes or discards a rewrite that a crash interrupted.
 
 use super::{CORRUPT_MARK, OpenSled, RESERVE_BYTES, SledStore, guarded, open_sled};
 use crate::checkpoint::StoreFault;

@@ -1,4 +1,5 @@
-//! Tracks the writes that would be lost if sled failed, so that a group never mistakes an incomplete checkpoint for a durable one.
+//! Tracks the writes that would be lost if sled failed, so that a group never mistakes an
+//! incomplete checkpoint for a durable one.
 
 use std::collections::HashMap;
 

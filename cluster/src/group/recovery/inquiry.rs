@@ -133,8 +133,8 @@ impl Inquiry {
         self.reachable.insert(peer);
     }
 
-    /// Whether a leader has answered that has a majority without this replica. There is then no later
-    /// one, and it has every committed entry, so the silent peers can add nothing.
+    /// Whether a leader has answered that has a majority without this replica. There is then no
+    /// later one, and it has every committed entry, so the silent peers can add nothing.
     fn has_heard_latest_leader(&self, voter_sets: &[BTreeSet<NodeId>]) -> bool {
         let leader = self.highest_vote.leader_id;
         let supporters: BTreeSet<NodeId> = self

@@ -80,8 +80,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         self.inner.state.lock().committed = committed;
         if let Some(id) = committed {
-            // The commit position is only buffered here. If a crash loses it, the entries remain in the log and are applied
-            // once a leader reports them as committed.
+            // The commit position is only buffered here. If a crash loses it, the entries remain in
+            // the log and are applied once a leader reports them as committed.
             self.inner.writer.note_committed(self.inner.group, format::encode_log_id(&id));
         }
         Ok(())
@@ -162,8 +162,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         let value = format::encode_log_id(&since);
         let op = Op::Put { group: inner.group, key: MetaKey::End, value };
         let written = inner.writer.write_and_wait([op]).await;
-        // Lower this only after the write. An append that was in flight could otherwise raise it again, although the
-        // replacement entries are not stored yet.
+        // Lower this only after the write. An append that was in flight could otherwise raise it
+        // again, although the replacement entries are not stored yet.
         inner.durable.fetch_min(since.index, Ordering::AcqRel);
         written.map_err(|failure| write_error(&failure))
     }
@@ -196,7 +196,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             },
             Op::Compact { group: inner.group, before: upto.index + 1 },
         ];
-        // No need to wait: entries that reappear after a crash precede the checkpoint and are ignored.
+        // No need to wait: entries that reappear after a crash precede the checkpoint and are
+        // ignored.
         inner.writer.write(ops, OnDurable::Nobody);
         Ok(())
     }

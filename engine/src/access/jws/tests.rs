@@ -1,4 +1,5 @@
-//! In `vectors.json`, HS256, RS256 and ES256 are the examples in appendix A of RFC 7515. PyJWT signed the others.
+//! In `vectors.json`, HS256, RS256 and ES256 are the examples in appendix A of RFC 7515. PyJWT
+//! signed the others.
 
 use super::*;
 use serde_json::json;

@@ -202,7 +202,8 @@ impl EmailAction {
         content.missing.into_iter().next()
     }
 
-    /// The message to send, warnings about what had to be left out of it, and its revision and language.
+    /// The message to send, warnings about what had to be left out of it, and its revision and
+    /// language.
     ///
     /// # Errors
     /// As [`EmailAction::content`].
@@ -234,7 +235,8 @@ impl EmailAction {
 }
 
 impl Content {
-    /// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email leaves the server.
+    /// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email
+    /// leaves the server.
     pub fn link_pictures(
         &mut self,
         templates: &Library,
@@ -275,7 +277,8 @@ impl Content {
         warnings
     }
 
-    /// Builds the final email by adding its addresses and filling in its links. With `tracking`, clicks and opens are counted.
+    /// Builds the final email by adding its addresses and filling in its links. With `tracking`,
+    /// clicks and opens are counted.
     pub fn into_email(
         self,
         header: Header,
@@ -310,13 +313,15 @@ impl Content {
     }
 }
 
-/// The local part of a `Message-ID`. It is the same for every attempt, so receivers can recognise a repeat.
+/// The local part of a `Message-ID`. It is the same for every attempt, so receivers can recognise a
+/// repeat.
 pub fn message_id(idempotency_key: &str) -> String {
     hex::encode(&Sha256::digest(idempotency_key.as_bytes())[..16])
 }
 
-/// Encodes a message as MIME. Its envelope always has the configured sender, `return_path`: bounces go to one mailbox, and a
-/// template's own sender cannot make the relay refuse `MAIL FROM`, which would pause all email.
+/// Encodes a message as MIME. Its envelope always has the configured sender, `return_path`: bounces
+/// go to one mailbox, and a template's own sender cannot make the relay refuse `MAIL FROM`, which
+/// would pause all email.
 pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Result<Message, String> {
     let from = mailbox("from", &email.from)?;
     let to = mailbox("to", &email.to)?;
@@ -325,8 +330,8 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
         .message_id(Some(format!("<{id}@{}>", from.email.domain())))
-        // Use a placeholder, and set the real sender after building. lettre's builder parses this header again, and would
-        // reject `_` in the domain.
+        // Use a placeholder, and set the real sender after building. lettre's builder parses this
+        // header again, and would reject `_` in the domain.
         .raw_header(header("From", "sender@invalid"))
         .raw_header(address_header::<header::To>(to))
         .raw_header(subject_header(&email.subject))
@@ -357,8 +362,9 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     Ok(built)
 }
 
-/// Parses exactly one address, with an optional display name that need not be quoted: `Smith, Ann <ann@example.org>`.
-/// Several addresses are refused, since a customer's value could otherwise add recipients.
+/// Parses exactly one address, with an optional display name that need not be quoted:
+/// `Smith, Ann <ann@example.org>`. Several addresses are refused, since a customer's value could
+/// otherwise add recipients.
 pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     let address = address.trim();
     if address.is_empty() {
@@ -367,7 +373,8 @@ pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"@.+-_".contains(&byte);
     let parsed = match address.strip_suffix('>').and_then(|a| a.rsplit_once('<')) {
         Some((name, email)) => named_mailbox(&one_line(name), email.trim()),
-        // Fast path for plain addresses: the general parser is slow, and each address is parsed several times.
+        // Fast path for plain addresses: the general parser is slow, and each address is parsed
+        // several times.
         None if address.bytes().all(is_plain) => named_mailbox("", address),
         None if address.contains('_') => {
             address.parse().ok().or_else(|| named_mailbox("", address))
@@ -380,7 +387,8 @@ pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     })
 }
 
-/// Parses an address without a name. A host name cannot contain `_`, but some mail domains do, so the relay decides.
+/// Parses an address without a name. A host name cannot contain `_`, but some mail domains do, so
+/// the relay decides.
 pub(super) fn bare_address(text: &str) -> Option<Address> {
     let (user, domain) = text.rsplit_once('@')?;
     Address::new(user, domain.replace('_', "x")).ok()?;
@@ -408,14 +416,15 @@ fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
     Some(Mailbox::new(name, bare_address(email)?))
 }
 
-/// Whether an apparent display name contains another address, as in `a@x.org, Bob <b@x.org>`. Treating that as a name would
-/// silently drop the first recipient.
+/// Whether an apparent display name contains another address, as in `a@x.org, Bob <b@x.org>`.
+/// Treating that as a name would silently drop the first recipient.
 fn is_address_list(name: &str) -> bool {
     let after_at = name.split_once('@');
     after_at.is_some_and(|(_, rest)| rest.contains([',', ';', '>']))
 }
 
-/// Removes the quotes and backslash escapes from `text`; `None` unless it is exactly one quoted string.
+/// Removes the quotes and backslash escapes from `text`; `None` unless it is exactly one quoted
+/// string.
 pub(super) fn unquote(text: &str) -> Option<String> {
     let mut characters = text.strip_prefix('"')?.strip_suffix('"')?.chars();
     let mut content = String::new();

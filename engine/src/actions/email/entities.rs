@@ -4,7 +4,8 @@ use pulldown_cmark::{Event, Parser};
 
 /// The characters for the references `&#128;` to `&#159;`, which HTML reads as Windows-1252.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-/// The most common named references. They are looked up here to avoid starting the Markdown parser for each one.
+/// The most common named references. They are looked up here to avoid starting the Markdown parser
+/// for each one.
 const ESCAPES: [(&str, char); 4] = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"')];
 
 /// Decodes a text or an attribute's value. As in browsers, `&copy=1` in a URL is not a reference.
@@ -26,8 +27,8 @@ pub(super) fn decode(text: &str) -> String {
     decoded
 }
 
-/// Decodes the character reference at the start of `text`, whose `&` has already been consumed. Also returns the remaining
-/// text.
+/// Decodes the character reference at the start of `text`, whose `&` has already been consumed.
+/// Also returns the remaining text.
 pub(in crate::actions) fn reference(text: &str) -> Option<(String, &str)> {
     let (characters, rest) = numeric(text).or_else(|| named(text))?;
     Some((characters, rest.strip_prefix(';').unwrap_or(rest)))
@@ -63,7 +64,8 @@ fn named(text: &str) -> Option<(String, &str)> {
     if let Some((_, character)) = ESCAPES.iter().find(|(escape, _)| *escape == name) {
         return Some((character.to_string(), rest));
     }
-    // Let the Markdown parser decode the reference, because it already has HTML's table of named references.
+    // Let the Markdown parser decode the reference, because it already has HTML's table of named
+    // references.
     let reference = format!("&{name};");
     let texts = Parser::new(&reference).filter_map(|event| match event {
         Event::Text(text) => Some(text.into_string()),

@@ -7,15 +7,16 @@ use lettre::message::{Mailbox, Mailboxes};
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// The longest address or word that is written on one line. RFC 5322 allows 998 characters, including the header's name.
+/// The longest address or word that is written on one line. RFC 5322 allows 998 characters,
+/// including the header's name.
 const LINE_BYTES: usize = 900;
 /// The bytes in one encoded word. RFC 2047 allows 76 characters on its line.
 const WORD_BYTES: usize = 39;
 /// How many words of a subject may be decoded, which bounds the work for a huge one.
 const AUTHORED_WORDS: usize = 100;
 
-/// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
-/// split the header at commas, so such a name is quoted here.
+/// A header with one address. lettre writes an ASCII name with punctuation in base64, which some
+/// clients decode before they split the header at commas, so such a name is quoted here.
 pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailbox) -> HeaderValue {
     let written = mailbox.to_string();
     let is_printable = written.bytes().all(|byte| (b' '..=b'~').contains(&byte));
@@ -38,7 +39,8 @@ static OPENING: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"(=\?[^? ]+\?[bBqQ]\?[^? {]*)\{[{%]").expect("the pattern is valid")
 });
 
-/// If `text` starts with an encoded word that has this [`OPENING`], returns the word's length and its decoded text.
+/// If `text` starts with an encoded word that has this [`OPENING`], returns the word's length and
+/// its decoded text.
 fn decode_filled(text: &str, opening: &str) -> Option<(usize, String)> {
     let (filled, _) = text.strip_prefix(opening)?.split_once("?=")?;
     let is_utf8 = opening.to_ascii_lowercase().starts_with("=?utf-8?");
@@ -60,8 +62,8 @@ fn decode(word: &str) -> Option<String> {
     Some(header.get_value()).filter(|text| text != word)
 }
 
-/// Decodes the RFC 2047 encoded words that the author wrote in `source`. Encoded words that come from template values stay
-/// literal.
+/// Decodes the RFC 2047 encoded words that the author wrote in `source`. Encoded words that come
+/// from template values stay literal.
 pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     let found = OPENING.captures_iter(source).take(AUTHORED_WORDS);
     let openings = Vec::from_iter(found.filter_map(|found| found.get(1)));
@@ -93,9 +95,9 @@ pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     text + rest
 }
 
-/// Builds the `Subject` header. lettre does not encode ASCII, so mail clients would decode a literal `=?utf-8?q?hidden?=` in a
-/// customer's value. A subject that contains `=?` is therefore encoded whole. In display names, lettre already encodes these
-/// characters.
+/// Builds the `Subject` header. lettre does not encode ASCII, so mail clients would decode a
+/// literal `=?utf-8?q?hidden?=` in a customer's value. A subject that contains `=?` is therefore
+/// encoded whole. In display names, lettre already encodes these characters.
 pub(super) fn subject_header(subject: &str) -> HeaderValue {
     if !subject.contains("=?") {
         return header("Subject", subject);

@@ -1,5 +1,5 @@
-//! The inbox that `dev` and `demo` deliver to when there is no relay, and that sandboxes capture their actions in. It
-//! holds one node's newest messages, in memory.
+//! The inbox that `dev` and `demo` deliver to when there is no relay, and that sandboxes capture
+//! their actions in. It holds one node's newest messages, in memory.
 
 use parking_lot::Mutex;
 use prost::Message as _;
@@ -35,7 +35,8 @@ pub(super) fn message(message_id: &str, email: Email) -> InboxMessage {
 }
 
 impl Inbox {
-    /// Adds a message, drops the oldest ones beyond the limits, and returns what a relay would reply.
+    /// Adds a message, drops the oldest ones beyond the limits, and returns what a relay would
+    /// reply.
     pub(in crate::actions) fn add(&self, workspace: &str, message: InboxMessage) -> String {
         let reply = format!("delivered to the inbox as {}", message.id);
         let mut contents = self.contents.lock();
@@ -49,7 +50,8 @@ impl Inbox {
         reply
     }
 
-    /// The messages whose recipient contains `to` in any letter case, newest first and without their bodies.
+    /// The messages whose recipient contains `to` in any letter case, newest first and without
+    /// their bodies.
     pub fn list(&self, workspace: &str, to: &str) -> Vec<InboxMessage> {
         let to = to.trim().to_lowercase();
         let contents = self.contents.lock();

@@ -1,5 +1,5 @@
-//! Links in emails that lead back to this cluster, for opens, clicks and unsubscribing. Nothing is stored for them: a link
-//! carries its own data, protected by the cluster's key.
+//! Links in emails that lead back to this cluster, for opens, clicks and unsubscribing. Nothing is
+//! stored for them: a link carries its own data, protected by the cluster's key.
 
 mod token;
 
@@ -22,8 +22,8 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
 const SENT_AT: &str = "sent_at";
-/// The bytes charged to the rendering budget for each link's token, in addition to its destination. Previews have no tokens but
-/// are charged too, so that they fail whenever sending would.
+/// The bytes charged to the rendering budget for each link's token, in addition to its destination.
+/// Previews have no tokens but are charged too, so that they fail whenever sending would.
 const TOKEN_BYTES: usize = 768;
 
 /// What a link is for.
@@ -53,7 +53,8 @@ impl LinkKind {
 pub struct Provenance {
     /// Who received the email.
     pub reader: Reader,
-    /// If the customer was erased at or after this time, following the link records nothing about them.
+    /// If the customer was erased at or after this time, following the link records nothing about
+    /// them.
     pub known_since: Time,
 }
 
@@ -69,8 +70,8 @@ pub struct MailLink {
     pub about: BTreeMap<String, Value>,
     /// The destination of a tracked link.
     pub url: String,
-    /// What was known about the reader; `None` before feature level 9, where nodes can read neither this field nor an
-    /// encrypted link.
+    /// What was known about the reader; `None` before feature level 9, where nodes can read neither
+    /// this field nor an encrypted link.
     pub provenance: Option<Provenance>,
 }
 
@@ -139,7 +140,8 @@ impl MailLink {
         Time::parse(&self.about.get(SENT_AT)?.to_text()).ok()
     }
 
-    /// The destination as the author meant it. Earlier versions left some character references in it.
+    /// The destination as the author meant it. Earlier versions left some character references in
+    /// it.
     pub fn destination(&self) -> String {
         match self.sent_at() {
             Some(_) => self.url.clone(),
@@ -176,8 +178,8 @@ impl Links<'_> {
     }
 }
 
-/// The link to the preference page. Without a public URL there is no such page, so this is the `mailto:` link for
-/// unsubscribing.
+/// The link to the preference page. Without a public URL there is no such page, so this is the
+/// `mailto:` link for unsubscribing.
 fn preferences(unsubscribe: &str) -> String {
     if unsubscribe.starts_with("mailto:") {
         unsubscribe.to_owned()
@@ -194,7 +196,8 @@ fn subscribe(unsubscribe: &str, topic: &str) -> String {
     }
 }
 
-/// Fills in the unsubscribe, preference and subscribe links of the plain-text part. Its other links are never tracked.
+/// Fills in the unsubscribe, preference and subscribe links of the plain-text part. Its other links
+/// are never tracked.
 pub(super) fn finish_text(
     mut text: String,
     unsubscribe: &str,
@@ -216,7 +219,8 @@ pub(super) fn finish_text(
     Ok(text)
 }
 
-/// The HTML part with its unsubscribe link and, with `tracking`, tracked links and the image that reports an open.
+/// The HTML part with its unsubscribe link and, with `tracking`, tracked links and the image that
+/// reports an open.
 pub(super) fn finish_html(
     html: &str,
     unsubscribe: &str,
@@ -265,7 +269,8 @@ pub(super) fn finish_html(
             Some(format!("href=\"{href}\""))
         }));
     }
-    // The closure above cannot return an error. If a link exhausted the budget there, this charge fails too.
+    // The closure above cannot return an error. If a link exhausted the budget there, this charge
+    // fails too.
     budget.write(html.len())?;
     if let Some(links) = tracking {
         let pixel = format!(
@@ -277,7 +282,8 @@ pub(super) fn finish_html(
     Ok(finished)
 }
 
-/// Warns about an `<a>` without an `href`. Rendering removes that attribute when a template value makes the URL unsafe.
+/// Warns about an `<a>` without an `href`. Rendering removes that attribute when a template value
+/// makes the URL unsafe.
 pub(super) fn dead_link(html: &str) -> Option<String> {
     let is_dead = |token: Token<'_>| {
         matches!(token, Token::Tag(tag) if tag.name == "a"
@@ -298,13 +304,14 @@ pub(super) fn link_of(
 ) -> MailLink {
     let now = crate::clock::wall();
     about.insert(SENT_AT.to_owned(), Value::String(now.to_string()));
-    // Opens and clicks are counted only for links with a version. Add the version only if sends are counted too, so that no
-    // email counts as opened but not sent.
+    // Opens and clicks are counted only for links with a version. Add the version only if sends are
+    // counted too, so that no email counts as opened but not sent.
     let shard = attempt.shard.as_ref();
     if shard.is_some_and(|shard| shard.has(Feature::MessageCounts))
         && let Some(sender) = attempt.snapshot()
     {
-        // Look up the version with the stored action, because the attempt's copy no longer matches if its address has changed.
+        // Look up the version with the stored action, because the attempt's copy no longer matches
+        // if its address has changed.
         let mut owed = sender.execution.owed.iter();
         let decided = owed.find(|owed| owed.number == attempt.number);
         let action = decided.map_or(&attempt.action, |owed| &owed.action);

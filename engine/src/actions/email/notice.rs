@@ -3,7 +3,8 @@
 use super::{Relay, compose, inbox};
 use sojourn_proto::v1;
 
-/// Sends a message from the configured sender, without retrying. Messages with the same `key` have the same `Message-ID`.
+/// Sends a message from the configured sender, without retrying. Messages with the same `key` have
+/// the same `Message-ID`.
 ///
 /// # Errors
 /// The address is not valid, or the relay cannot be reached or refused the message.

@@ -1,5 +1,6 @@
-//! Uploaded pictures. An email names one as `picture:NAME`, which becomes a URL when the email is rendered. Templates
-//! therefore work in any workspace that has their pictures, and under any public URL.
+//! Uploaded pictures. An email names one as `picture:NAME`, which becomes a URL when the email is
+//! rendered. Templates therefore work in any workspace that has their pictures, and under any
+//! public URL.
 
 use super::template::Library;
 use sha2::{Digest as _, Sha256};
@@ -17,7 +18,8 @@ pub fn token(data: &[u8]) -> String {
     hex::encode(&Sha256::digest(data)[..16])
 }
 
-/// The path at which every node serves a picture. The revision keeps caches from showing a picture that has been replaced.
+/// The path at which every node serves a picture. The revision keeps caches from showing a picture
+/// that has been replaced.
 pub fn path(picture: &CatalogDraft) -> String {
     let workspace = &picture.workspace;
     let token = &picture.text;
@@ -28,7 +30,8 @@ pub fn path(picture: &CatalogDraft) -> String {
 /// Replaces the names of pictures with their URLs under `base`.
 ///
 /// # Errors
-/// A picture does not exist, or `base` is `None`. The HTML is rewritten anyway, so a preview can still show it.
+/// A picture does not exist, or `base` is `None`. The HTML is rewritten anyway, so a preview can
+/// still show it.
 pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> Result<(), String> {
     if !html.contains(SCHEME) {
         return Ok(());

@@ -1,5 +1,6 @@
-//! Renders messages without sending them, for previews, test sends and trial runs of journeys. Every step is the one that a
-//! real send takes; only the links differ, so that a click in a preview never counts as the customer's.
+//! Renders messages without sending them, for previews, test sends and trial runs of journeys.
+//! Every step is the one that a real send takes; only the links differ, so that a click in a
+//! preview never counts as the customer's.
 
 use super::Relay;
 use super::compose::{self, Content, EmailAction, Header, mailbox};
@@ -30,7 +31,8 @@ The message of each template that uses this layout appears here. It can have **b
 [A button](https://example.org/){.button}
 ";
 
-/// Renders a template, or a layout around a sample message. An unsaved `text` is rendered as if it were saved as `name`.
+/// Renders a template, or a layout around a sample message. An unsaved `text` is rendered as if it
+/// were saved as `name`.
 pub fn render(
     relay: Option<&Relay>,
     templates: &Library,
@@ -169,8 +171,8 @@ pub fn rehearse(
     Ok((email.subject, warnings))
 }
 
-/// Takes a template through every step of sending, with sample addresses and tracked links, and returns the MIME message.
-/// The fuzzer calls this.
+/// Takes a template through every step of sending, with sample addresses and tracked links, and
+/// returns the MIME message. The fuzzer calls this.
 ///
 /// # Errors
 /// The template cannot be rendered or encoded.
@@ -241,7 +243,8 @@ fn address_of(customer: &Customer) -> Option<String> {
     identifier.map(str::to_owned).or_else(attribute)
 }
 
-/// Warns if the message could not be delivered, or if its reader would have no easy way to unsubscribe.
+/// Warns if the message could not be delivered, or if its reader would have no easy way to
+/// unsubscribe.
 fn delivery_warning(relay: Option<&Relay>, content: &Content) -> Option<String> {
     let has_link = content.html.as_deref().is_some_and(has_unsubscribe_link);
     let warning = match (relay.map(Relay::public_url), has_link) {

@@ -1,4 +1,5 @@
-//! The SMTP relay that takes all of this node's email: its settings, its queue, its idle connections and its health.
+//! The SMTP relay that takes all of this node's email: its settings, its queue, its idle
+//! connections and its health.
 
 mod health;
 mod setup;
@@ -39,8 +40,8 @@ const BREAKER_PAUSE_MS: u32 = 5_000;
 const IDLE: Span = Span::from_seconds(60);
 /// A connection that has been idle for less than this is reused without a `NOOP`.
 const FRESH: Span = Span::from_seconds(2);
-/// The timeout for the reply to an SMTP command, multiplied by the attempt's number to accommodate slow relays. Timing out
-/// is safe until the message itself is sent.
+/// The timeout for the reply to an SMTP command, multiplied by the attempt's number to accommodate
+/// slow relays. Timing out is safe until the message itself is sent.
 const COMMAND: Duration = Duration::from_secs(30);
 /// The maximum timeout for an SMTP command (RFC 5321, 4.5.3.2).
 const COMMAND_MAX: Duration = Duration::from_secs(300);
@@ -89,7 +90,8 @@ pub struct Relay {
     /// The relay's limits, in the form that the limiter takes.
     limits: v1::Endpoint,
     health: Arc<Mutex<Health>>,
-    /// The password of a saved relay or one being tested. It takes precedence over `password_env` and `password_file`.
+    /// The password of a saved relay or one being tested. It takes precedence over `password_env`
+    /// and `password_file`.
     password: Option<Password>,
 }
 
@@ -176,7 +178,8 @@ impl Relay {
         Ok(Relay::assemble(config, "inbox".to_owned(), from, inbox))
     }
 
-    /// The relay of sandbox workspaces. It composes messages like the real one, if there is one, and keeps them in an inbox.
+    /// The relay of sandbox workspaces. It composes messages like the real one, if there is one,
+    /// and keeps them in an inbox.
     ///
     /// # Errors
     /// As for [`Relay::with_inbox`].
@@ -247,8 +250,8 @@ impl Relay {
         self.limiter.clone()
     }
 
-    /// Waits until the rate, the number of connections and the circuit breaker allow another message. `key` is the same for
-    /// every attempt at one message.
+    /// Waits until the rate, the number of connections and the circuit breaker allow another
+    /// message. `key` is the same for every attempt at one message.
     pub(super) async fn turn(&self, key: &str, priority: Priority) -> Turn {
         let limits = || Some(self.limits.clone());
         let mut turn = self
@@ -274,7 +277,8 @@ impl Relay {
             {
                 return Ok(connection);
             }
-            // Drop the older idle connections too, because probing each dead connection takes seconds.
+            // Drop the older idle connections too, because probing each dead connection takes
+            // seconds.
             self.idle.lock().retain(|(_, used)| *used > since);
         }
         self.connect().await
@@ -300,7 +304,8 @@ impl Relay {
         Connection::open(target, || self.tls(target), login).await
     }
 
-    /// The TLS settings, cached after the first success because loading the machine's CA certificates is slow.
+    /// The TLS settings, cached after the first success because loading the machine's CA
+    /// certificates is slow.
     fn tls(&self, target: &Target) -> Result<TlsParameters, String> {
         if let Some(tls) = self.tls.get() {
             return Ok(tls.clone());
@@ -314,8 +319,9 @@ impl Relay {
         self.idle.lock().push((connection, clock::wall()));
     }
 
-    /// Sends a message over `connection`. `proceed` is a final check that runs after `RCPT TO`; if it fails, the message is
-    /// abandoned and its error is returned as the inner result. `attempt` counts from 1.
+    /// Sends a message over `connection`. `proceed` is a final check that runs after `RCPT TO`; if
+    /// it fails, the message is abandoned and its error is returned as the inner result. `attempt`
+    /// counts from 1.
     pub(super) async fn transfer<E>(
         &self,
         mut connection: Connection,
@@ -339,7 +345,8 @@ impl Relay {
         let dialogue = async {
             let first = if is_reused { REUSED } else { within };
             match connection.sender(from, to, &bytes, first).await {
-                // Many relays limit the messages per connection. Nothing has been sent yet, so starting again is safe.
+                // Many relays limit the messages per connection. Nothing has been sent yet, so
+                // starting again is safe.
                 Err(error) if is_reused && is_closing(&error) => {
                     connection = self.connect().await?;
                     connection.sender(from, to, &bytes, within).await?;
@@ -356,7 +363,8 @@ impl Relay {
         let reusable = match result {
             Ok(Ok(_)) => Some(connection),
             Ok(Err(_)) => connection.reset().await,
-            // Reuse a throttled connection only once, because the relay's limit may apply per connection.
+            // Reuse a throttled connection only once, because the relay's limit may apply per
+            // connection.
             Err(ref error)
                 if error.fault == Fault::Throttled
                     && !is_closing(error)
@@ -373,7 +381,8 @@ impl Relay {
         result
     }
 
-    /// Sends a message that belongs to no journey, without waiting in the queue or retrying. Returns the relay's reply.
+    /// Sends a message that belongs to no journey, without waiting in the queue or retrying.
+    /// Returns the relay's reply.
     ///
     /// # Errors
     /// The relay cannot be reached, or refused the message.

@@ -1,7 +1,8 @@
 //! Whose problem a negative SMTP reply is: the recipient's, this message's or the relay's.
 //!
-//! The reply code alone cannot tell, because RFC 5321 allows 550 to 554 at almost every step. The step and the enhanced status
-//! code (RFC 3463) decide. When in doubt the relay is blamed, since a retry is harmless and a false bounce is not.
+//! The reply code alone cannot tell, because RFC 5321 allows 550 to 554 at almost every step. The
+//! step and the enhanced status code (RFC 3463) decide. When in doubt the relay is blamed, since a
+//! retry is harmless and a false bounce is not.
 
 /// The step of the SMTP dialogue that was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +45,8 @@ const MALFORMED_ADDRESS: [&str; 6] = [
     "invalid domain name",
 ];
 
-/// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text quotes it.
+/// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text
+/// quotes it.
 pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> Fault {
     let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
     let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
@@ -52,7 +54,8 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
     let status = enhanced_status(&text);
     let about_recipient = step == SmtpStep::Recipient
         && (matches!(status, Some((1 | 2, _))) || mentions(&["domain", "mailbox", "greylist"]));
-    // A limit on messages per connection is not treated as throttling, because reconnecting resets it.
+    // A limit on messages per connection is not treated as throttling, because reconnecting resets
+    // it.
     let about_connection = step == SmtpStep::Sender && mentions(&["session", "connection"]);
     let about_rate =
         mentions(&["throttl", "too many", "too much", "too fast", "too quick", "slow down"])
@@ -68,14 +71,15 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
         }
         (4, SmtpStep::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
         (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => Fault::HardBounce,
-        // Treat 5.2.2 (mailbox full) as a bounce only after RCPT TO. After DATA, Microsoft 365 also uses it for the sender's
-        // own mailbox.
+        // Treat 5.2.2 (mailbox full) as a bounce only after RCPT TO. After DATA, Microsoft 365 also
+        // uses it for the sender's own mailbox.
         (5, SmtpStep::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
         (5, SmtpStep::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
         (5, SmtpStep::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
             Fault::Message
         }
-        // Amazon SES does not say which address is malformed, so fail the message without blaming the recipient.
+        // Amazon SES does not say which address is malformed, so fail the message without blaming
+        // the recipient.
         (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
         // These statuses add nothing to the reply code, so classify the reply by its wording.
         (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
@@ -110,7 +114,8 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
     }
 }
 
-/// The subject and detail of the enhanced status code. It normally comes first, but qmail appends it as `(#5.1.1)`.
+/// The subject and detail of the enhanced status code. It normally comes first, but qmail appends
+/// it as `(#5.1.1)`.
 fn enhanced_status(text: &str) -> Option<(u16, u16)> {
     let parse = |word: &str| {
         let mut parts = word.trim_matches(|c: char| !c.is_ascii_digit()).split('.');

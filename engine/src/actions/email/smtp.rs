@@ -1,7 +1,9 @@
-//! One SMTP connection, driven step by step so that every reply is checked and attributed to its command.
+//! One SMTP connection, driven step by step so that every reply is checked and attributed to its
+//! command.
 //!
-//! A connection must be dropped after a timeout or a cancellation, so that a late reply is never mistaken for the answer to
-//! a later command. Commands are not pipelined, because lettre sends one line at a time and waits for its reply.
+//! A connection must be dropped after a timeout or a cancellation, so that a late reply is never
+//! mistaken for the answer to a later command. Commands are not pipelined, because lettre sends one
+//! line at a time and waits for its reply.
 
 use super::reply::{Fault, SmtpStep, classify};
 use lettre::Address;
@@ -65,14 +67,16 @@ pub(super) struct Target {
 pub(super) struct Connection {
     smtp: AsyncSmtpConnection,
     timeout: Duration,
-    /// Whether the connection has started a message before. A relay may close a connection after any message.
+    /// Whether the connection has started a message before. A relay may close a connection after
+    /// any message.
     pub is_reused: bool,
     /// Whether the connection's latest message was throttled.
     pub was_throttled: bool,
 }
 
 impl Connection {
-    /// Connects, greets, encrypts and logs in. `tls` is called only if the connection is to be encrypted.
+    /// Connects, greets, encrypts and logs in. `tls` is called only if the connection is to be
+    /// encrypted.
     pub async fn open(
         target: &Target,
         tls: impl Fn() -> Result<TlsParameters, String>,
@@ -170,7 +174,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Transfers the message and returns the relay's reply. `within` applies only to the `DATA` command.
+    /// Transfers the message and returns the relay's reply. `within` applies only to the `DATA`
+    /// command.
     pub async fn data(
         &mut self,
         to: &Address,
@@ -179,7 +184,8 @@ impl Connection {
     ) -> Result<String, SendError> {
         let within = within.min(self.timeout);
         expect(SmtpStep::Data, DATA, &[354], to, within, self.smtp.command(Data)).await?;
-        // Use the full timeout: the relay may still deliver a message that timed out, and the retry would duplicate it.
+        // Use the full timeout: the relay may still deliver a message that timed out, and the retry
+        // would duplicate it.
         let transfer = self.smtp.message(message);
         let reply = expect(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         self.was_throttled = false;
@@ -187,7 +193,8 @@ impl Connection {
     }
 }
 
-/// Waits for a reply with one of the `accepted` codes. The library itself takes any 2xx or 3xx for success.
+/// Waits for a reply with one of the `accepted` codes. The library itself takes any 2xx or 3xx for
+/// success.
 async fn expect(
     step: SmtpStep,
     what: &str,
@@ -221,8 +228,8 @@ fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendEr
     }
 }
 
-/// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless the relay rejected the
-/// recipient or the message.
+/// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless
+/// the relay rejected the recipient or the message.
 pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
     let refusal = RelayRefusal::of(error)?;
     let step = if refusal.of_recipient { SmtpStep::Recipient } else { SmtpStep::Data };

@@ -1,6 +1,6 @@
-//! Email templates: header lines such as `Subject: …`, an empty line, then Markdown or an HTML document, with Liquid.
-//! The text part is generated from the HTML, so both have the same words and links. Values are always text: what a
-//! customer typed is neither Markdown nor HTML.
+//! Email templates: header lines such as `Subject: …`, an empty line, then Markdown or an HTML
+//! document, with Liquid. The text part is generated from the HTML, so both have the same words and
+//! links. Values are always text: what a customer typed is neither Markdown nor HTML.
 //!
 //! Layouts are stored like templates and share their names. A text without a subject is a layout.
 
@@ -56,15 +56,18 @@ pub struct Template {
     body: template::Template,
     format: Format,
     has_more_headers: bool,
-    /// A warning if a line such as `From:` follows the subject, where it is treated as part of the body.
+    /// A warning if a line such as `From:` follows the subject, where it is treated as part of the
+    /// body.
     misplaced: Option<String>,
 }
 
 /// The language that a template is written in.
 pub(super) enum Language {
-    /// The template's name or `Language` line gives the language, which also determines how values are formatted.
+    /// The template's name or `Language` line gives the language, which also determines how values
+    /// are formatted.
     Declared(String),
-    /// The template declares no language, so it is assumed to be in the language of the journey or workspace.
+    /// The template declares no language, so it is assumed to be in the language of the journey or
+    /// workspace.
     Assumed(String),
     Unknown,
 }
@@ -103,10 +106,12 @@ impl Template {
         if self.format == Format::Document { html } else { layout::bare(&html, Style::default()) }
     }
 
-    /// Renders the template. Content with [`Content::missing`] values can be shown, but must not be sent.
+    /// Renders the template. Content with [`Content::missing`] values can be shown, but must not be
+    /// sent.
     ///
     /// # Errors
-    /// An expression cannot be computed, an address is not valid, or the message exceeds its budget.
+    /// An expression cannot be computed, an address is not valid, or the message exceeds its
+    /// budget.
     pub(super) fn fill(
         &self,
         layout: Option<&Layout>,
@@ -153,8 +158,8 @@ impl Template {
         let missing = distinct(values.missing.into_iter());
         let empty = values.empty.iter();
         let empty = empty.map(|name| format!("{name} is empty: {}", fallback_advice(name)));
-        // A missing value can also cause its link to be left out. Drop the warnings about links in that case, so that one
-        // mistake is not reported twice.
+        // A missing value can also cause its link to be left out. Drop the warnings about links in
+        // that case, so that one mistake is not reported twice.
         let omitted = values.omitted.into_iter().filter(|_| missing.is_empty());
         Ok(Content {
             subject,
@@ -241,7 +246,8 @@ impl Values<'_> {
     }
 }
 
-/// Pairs each marker (the placeholder for a template value) in `marked` with the text that it stands for.
+/// Pairs each marker (the placeholder for a template value) in `marked` with the text that it
+/// stands for.
 fn markers(marked: &Marked) -> impl Iterator<Item = (&str, String)> {
     marked.text.split_inclusive(CLOSE).filter_map(|piece| {
         let marker = &piece[piece.rfind(OPEN)?..];

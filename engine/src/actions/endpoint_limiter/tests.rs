@@ -167,7 +167,8 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     assert_eq!(shown.breaker(), v1::Breaker::Open);
     assert!(shown.disabled && shown.open_until.is_none());
     assert_eq!((shown.waiting, shown.error.as_str()), (1, "410 Gone"));
-    // The catalog also records that the endpoint is disabled, so every node knows, even after a restart.
+    // The catalog also records that the endpoint is disabled, so every node knows, even after a
+    // restart.
     let disabled = v1::Endpoint {
         disabled: Some(v1::EndpointDisabled { at: 7, why: "410 Gone".into() }),
         ..endpoint(8)

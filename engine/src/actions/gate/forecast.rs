@@ -1,5 +1,5 @@
-//! Predicts the outcome of the checks before sending, without sending or reserving anything. The review before a broadcast or
-//! enrolment uses this, as does `customer show`.
+//! Predicts the outcome of the checks before sending, without sending or reserving anything. The
+//! review before a broadcast or enrolment uses this, as does `customer show`.
 //!
 //! Predictions use this node's copy of the suppression list. They may read history, so they block.
 
@@ -37,7 +37,8 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// The code for a message that would fail to render. Its reason is an error message, which may differ for each customer.
+    /// The code for a message that would fail to render. Its reason is an error message, which may
+    /// differ for each customer.
     pub const UNRENDERABLE: &'static str = "unrenderable";
 
     pub fn new(code: &'static str, reason: impl Into<String>) -> Refusal {
@@ -97,7 +98,8 @@ impl Forecast<'_> {
         email_address(self.customer)
     }
 
-    /// Predicts the outcome for a generic email: one without `required` or a topic, whose content is not checked.
+    /// Predicts the outcome for a generic email: one without `required` or a topic, whose content
+    /// is not checked.
     ///
     /// # Errors
     /// The customer's history cannot be read.
@@ -109,9 +111,9 @@ impl Forecast<'_> {
         }
     }
 
-    /// Predicts each of a journey's messages to the customer. Messages pending in the new execution `started` get the full
-    /// check. Later messages have no time or text yet, so they are not checked for caps or missing values. Branches that the
-    /// execution has not taken are left out.
+    /// Predicts each of a journey's messages to the customer. Messages pending in the new execution
+    /// `started` get the full check. Later messages have no time or text yet, so they are not
+    /// checked for caps or missing values. Branches that the execution has not taken are left out.
     ///
     /// # Errors
     /// The customer's history cannot be read.
@@ -202,7 +204,8 @@ impl Forecast<'_> {
         self.check(&inquiry, is_email, needs_address)
     }
 
-    /// Checks consent, the address and the relay, none of which depend on the message's time or content.
+    /// Checks consent, the address and the relay, none of which depend on the message's time or
+    /// content.
     fn check(
         &self,
         inquiry: &Inquiry<'_>,

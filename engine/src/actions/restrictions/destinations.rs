@@ -1,7 +1,7 @@
 //! The hosts and networks that a workspace's requests may go to.
 //!
-//! Whoever controls a name's DNS records can point it anywhere, so a name allows only public addresses. Any other address
-//! needs an entry for its network.
+//! Whoever controls a name's DNS records can point it anywhere, so a name allows only public
+//! addresses. Any other address needs an entry for its network.
 
 use super::Domains;
 use crate::actions::outgoing::{self, special};
@@ -28,8 +28,8 @@ pub struct Destination {
     port: Option<u16>,
 }
 
-/// Returns an IP address left-aligned in a `u128`, and its length in bits, so that IPv4 and IPv6 prefixes compare in the same
-/// way.
+/// Returns an IP address left-aligned in a `u128`, and its length in bits, so that IPv4 and IPv6
+/// prefixes compare in the same way.
 fn bits(address: IpAddr) -> (u128, u32) {
     match address {
         IpAddr::V4(v4) => (u128::from(u32::from(v4)) << 96, 32),
@@ -48,7 +48,8 @@ impl Hosts {
         };
         let (number, length) = bits(address);
         let prefix = prefix.map_or(Some(length), |prefix| prefix.parse().ok())?;
-        // Reject a network with host bits set, such as 10.1.2.3/16: either its address or its prefix is wrong.
+        // Reject a network with host bits set, such as 10.1.2.3/16: either its address or its
+        // prefix is wrong.
         let is_start = number.checked_shl(prefix).unwrap_or(0) == 0;
         (prefix <= length && is_start).then_some(Hosts::Network(address, prefix))
     }
@@ -158,8 +159,8 @@ impl fmt::Display for Destination {
 pub struct Destinations(Vec<Hosts>);
 
 impl Destinations {
-    /// Checks a URL as far as that is possible without resolving its host. Returns what the resolver must then enforce, or
-    /// `None` if the workspace is unrestricted.
+    /// Checks a URL as far as that is possible without resolving its host. Returns what the
+    /// resolver must then enforce, or `None` if the workspace is unrestricted.
     ///
     /// # Errors
     /// The workspace may not send to `url`.
@@ -200,7 +201,8 @@ impl Destinations {
             .any(|hosts| hosts.has_network_of(address) || (is_public && hosts.has_name(host)))
     }
 
-    /// A warning about a URL that has passed [`Destinations::check`] only because its host might be in a listed network.
+    /// A warning about a URL that has passed [`Destinations::check`] only because its host might be
+    /// in a listed network.
     pub fn doubt(&self, url: &Url) -> Option<String> {
         let host = url.domain()?;
         (!self.0.iter().any(|hosts| hosts.has_name(host))).then(|| {

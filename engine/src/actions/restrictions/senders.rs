@@ -84,12 +84,14 @@ impl Senders {
         ))
     }
 
-    /// Why the workspace may not use the relay's default sender; `None` if it may, or if there is no relay.
+    /// Why the workspace may not use the relay's default sender; `None` if it may, or if there is
+    /// no relay.
     pub fn default_problem(&self, relay: Option<&Relay>) -> Option<String> {
         self.check_address(&relay?.from().email).err()
     }
 
-    /// Why the messages of a saved template or layout would be refused. A computed address is checked only when it is used.
+    /// Why the messages of a saved template or layout would be refused. A computed address is
+    /// checked only when it is used.
     pub fn template_problem(
         &self,
         library: &Library,

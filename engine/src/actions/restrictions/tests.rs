@@ -1,4 +1,5 @@
-//! Unit tests of the allowed destinations and senders. Nothing here resolves a name or opens a connection.
+//! Unit tests of the allowed destinations and senders. Nothing here resolves a name or opens a
+//! connection.
 
 use super::*;
 use sojourn_proto::v1::{AllowList, Workspace};

@@ -19,7 +19,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 impl Scheduler {
-    /// Begins an attempt, or queues it behind the waiting attempts. Returns false if the queue has no room.
+    /// Begins an attempt, or queues it behind the waiting attempts. Returns false if the queue has
+    /// no room.
     pub(super) fn attempt(
         &mut self,
         who: &CustomerKey,
@@ -79,8 +80,8 @@ impl Scheduler {
         true
     }
 
-    /// The priority of an earlier action of the execution that is still queued for the same destination. Sharing its queue
-    /// keeps the two in order.
+    /// The priority of an earlier action of the execution that is still queued for the same
+    /// destination. Sharing its queue keeps the two in order.
     fn priority_ahead(
         &self,
         who: &CustomerKey,
@@ -97,7 +98,8 @@ impl Scheduler {
         })
     }
 
-    /// The queue of an action's endpoint; `None` if the action uses no endpoint, or the endpoint does not exist.
+    /// The queue of an action's endpoint; `None` if the action uses no endpoint, or the endpoint
+    /// does not exist.
     fn limiter(&self, who: &CustomerKey, action: &Action) -> Option<Arc<EndpointLimiter>> {
         if !action.kind.has_endpoint() {
             return None;
@@ -131,7 +133,8 @@ impl Scheduler {
         });
     }
 
-    /// Forgets an attempt and frees its queue slot, once it has been cancelled or its result has been handled.
+    /// Forgets an attempt and frees its queue slot, once it has been cancelled or its result has
+    /// been handled.
     pub(super) fn finish(&mut self, action: &ActionId) {
         self.attempting.remove(action);
         self.context.outlet.finish(action);
@@ -150,8 +153,8 @@ impl Scheduler {
     pub(super) fn attempted(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
         let action = attempt.action_id();
         self.priorities.remove(&action);
-        // An attempt that was cancelled before it started has no result. If the customer is being merged, report it as
-        // deferred, because the surviving record is waiting for a result.
+        // An attempt that was cancelled before it started has no result. If the customer is being
+        // merged, report it as deferred, because the surviving record is waiting for a result.
         let result = result.or_else(|| {
             let has_moved = attempt.snapshot().is_none_or(|known| known.is_frozen);
             has_moved.then(|| AttemptResult::Deferred {
@@ -176,8 +179,8 @@ impl Scheduler {
         let id = attempt.execution();
         match &result {
             _ if !attempt.action.kind.is_outgoing() => self.free_slot(&action),
-            // Don't save these results for resubmission. The action had no effect, so repeating it is safe, whereas
-            // resubmitting could record the same deferral twice.
+            // Don't save these results for resubmission. The action had no effect, so repeating it
+            // is safe, whereas resubmitting could record the same deferral twice.
             AttemptResult::Deferred { .. } | AttemptResult::Postponed { .. } => {}
             result => attempt.keep(result.clone()),
         }

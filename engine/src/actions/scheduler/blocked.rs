@@ -1,4 +1,5 @@
-//! Sets customers aside while a pause or a handover blocks their outgoing actions, and wakes them in the same order.
+//! Sets customers aside while a pause or a handover blocks their outgoing actions, and wakes them
+//! in the same order.
 
 use super::Scheduler;
 use crate::actions::due_queue::{AT_ONCE, DueQueue};
@@ -8,7 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) struct Blocked {
-    /// The waiting customers of each workspace. A new owner finds them again, because their actions are still due.
+    /// The waiting customers of each workspace. A new owner finds them again, because their actions
+    /// are still due.
     waiting: BTreeMap<Arc<str>, DueQueue>,
     /// When each workspace's customers were last woken.
     woken: BTreeMap<Arc<str>, Time>,

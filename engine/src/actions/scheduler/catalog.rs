@@ -41,8 +41,8 @@ impl Scheduler {
         }
     }
 
-    /// Wakes a resumed journey: queues an `Input::Release` for each active execution, and reschedules customers with pending
-    /// actions or queued signals.
+    /// Wakes a resumed journey: queues an `Input::Release` for each active execution, and
+    /// reschedules customers with pending actions or queued signals.
     pub(super) fn reopen(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();
         let mut paused = Vec::new();
@@ -62,7 +62,8 @@ impl Scheduler {
         }
     }
 
-    /// Makes an endpoint's pending retries due now. The endpoint has been saved again, so their backoff no longer applies.
+    /// Makes an endpoint's pending retries due now. The endpoint has been saved again, so their
+    /// backoff no longer applies.
     pub(super) fn hurry(&mut self, workspace: &str, endpoint: &str) {
         let now = self.context.env.clock.now();
         let mut waiting = Vec::new();

@@ -16,15 +16,17 @@ use sojourn_journey::executions::execution::Execution;
 use sojourn_journey::executions::owed;
 use std::sync::Arc;
 
-/// How often a paused message, timer or entry is looked at, in case its journey is dropped or deleted during the hold.
+/// How often a paused message, timer or entry is looked at, in case its journey is dropped or
+/// deleted during the hold.
 const WHILE_PAUSED: Span = Span::from_seconds(60);
-/// After a restore, how long an overdue timer waits for a notice that the customer has joined or left an audience. The wait
-/// counts from the latest of the notice's due time, the end of the hold and the start of this leadership.
+/// After a restore, how long an overdue timer waits for a notice that the customer has joined or
+/// left an audience. The wait counts from the latest of the notice's due time, the end of the hold
+/// and the start of this leadership.
 const NOTICES_FIRST: Span = Span::from_seconds(600);
 
 impl Scheduler {
-    /// Starts the due work of the customers with this hash, and returns when to examine them next. That time ignores work in
-    /// progress, whose completion triggers its own examination.
+    /// Starts the due work of the customers with this hash, and returns when to examine them next.
+    /// That time ignores work in progress, whose completion triggers its own examination.
     pub(super) fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
         let bucket = match self.context.state.lock().open(hash) {
             Ok(Lookup::Here(bucket)) => bucket,
@@ -60,8 +62,8 @@ impl Scheduler {
         next
     }
 
-    /// Whether a signal resent after a restore has changed an audience membership, which the execution must learn before its
-    /// overdue timers fire.
+    /// Whether a signal resent after a restore has changed an audience membership, which the
+    /// execution must learn before its overdue timers fire.
     fn awaits_held_notice(
         &self,
         customer: &CustomerState,
@@ -82,8 +84,8 @@ impl Scheduler {
             .any(|notice| goes_first(notice, gap, timer, self.started, now))
     }
 
-    /// Releases the customer's next signal that was queued while `journey` was paused, if the pause has ended. Returns when to
-    /// try again.
+    /// Releases the customer's next signal that was queued while `journey` was paused, if the pause
+    /// has ended. Returns when to try again.
     fn examine_entries(
         &mut self,
         hash: u64,
@@ -135,8 +137,8 @@ impl Scheduler {
             self.park(None, &ours.0, execution);
             return None;
         }
-        // Timers don't fire while the journey is paused. A purchase made during the pause is then processed before the reminder
-        // that it should cancel.
+        // Timers don't fire while the journey is paused. A purchase made during the pause is then
+        // processed before the reminder that it should cancel.
         let space = view.workspace_or_empty(&customer.workspace);
         let is_paused = space.pause(&execution.journey).entries_wait;
         if !is_paused && !self.is_held {
@@ -149,8 +151,8 @@ impl Scheduler {
             let action = (who, key, owed.number);
             if self.attempting.contains(&action) {
                 self.lag.saw_action(owed, now);
-                // Treat a running message as postponed, because a result that postpones it may be applied before the
-                // scheduler gets the reply.
+                // Treat a running message as postponed, because a result that postpones it may be
+                // applied before the scheduler gets the reply.
                 if owed.action.kind.can_be_message() {
                     self.postponed.insert(hash);
                 }
@@ -178,15 +180,15 @@ impl Scheduler {
                     }
                     later(at);
                 }
-                // An earlier action on the same external record, such as a CRM contact, is still pending. The customer is
-                // examined again when it is settled.
+                // An earlier action on the same external record, such as a CRM contact, is still
+                // pending. The customer is examined again when it is settled.
                 (Standing::Wanted, None) if waits(owed.number) => {}
                 (Standing::Wanted, None)
                     if owed.action.kind.is_outgoing()
                         && !self.context.may_send(&customer.workspace) =>
                 {
-                    // Sending is blocked, but a call that is already on the work board stays there, so that it keeps its
-                    // position or its lease.
+                    // Sending is blocked, but a call that is already on the work board stays there,
+                    // so that it keeps its position or its lease.
                     if is_work && self.board.contains(&item()) {
                         work.push(item());
                     }
@@ -219,8 +221,8 @@ impl Scheduler {
                 (Standing::Queued, _) if !self.context.may_send(&customer.workspace) => {
                     self.block(&ours.0);
                 }
-                // This message waits for an earlier action, whose result triggers another examination. Also schedule one for
-                // the time at which the message stops waiting.
+                // This message waits for an earlier action, whose result triggers another
+                // examination. Also schedule one for the time at which the message stops waiting.
                 (Standing::Queued, _) => {
                     execution
                         .owed
@@ -248,8 +250,8 @@ impl Scheduler {
                 self.start(who, key, execution.next, input, false);
                 return next;
             }
-            // The journey is not accepting inputs, so try the release again later. Timers that come due meanwhile join the
-            // execution's queue of held inputs.
+            // The journey is not accepting inputs, so try the release again later. Timers that come
+            // due meanwhile join the execution's queue of held inputs.
             later(now.plus(LATER));
         }
         if let Some(timer) = owed::next_timer(execution).filter(|_| !is_behind) {
@@ -281,9 +283,10 @@ impl Scheduler {
     }
 }
 
-/// Whether an overdue timer should wait for a pending audience notice after a restore. A membership change that was resent
-/// during the hold may really have happened at any time since the backup. The timer waits if the notice could then have come
-/// first, but for no longer than [`NOTICES_FIRST`].
+/// Whether an overdue timer should wait for a pending audience notice after a restore. A membership
+/// change that was resent during the hold may really have happened at any time since the backup.
+/// The timer waits if the notice could then have come first, but for no longer than
+/// [`NOTICES_FIRST`].
 fn goes_first(
     (changed, due): (Time, Time),
     (backup, release): (Time, Time),

@@ -1,4 +1,5 @@
-//! Tracks overdue timers and queued actions for the node's metrics. Nothing here affects scheduling.
+//! Tracks overdue timers and queued actions for the node's metrics. Nothing here affects
+//! scheduling.
 
 use crate::actions::due_queue::DueQueue;
 use crate::hashing::HashMap;
@@ -10,7 +11,8 @@ use sojourn_journey::executions::owed;
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::BTreeMap;
 
-/// Queue times are rounded down to this many microseconds, so that a large mailing shares a few counters.
+/// Queue times are rounded down to this many microseconds, so that a large mailing shares a few
+/// counters.
 const RESOLUTION: i64 = 100_000;
 
 struct Queued {
@@ -28,8 +30,8 @@ pub(super) struct LagTracker {
     firing: HashMap<u64, Time>,
     queued: HashMap<u64, Box<[Queued]>>,
     counts: BTreeMap<ActionKind, BTreeMap<Time, usize>>,
-    /// The earliest overdue timer found so far in the current examination. [`Self::examined`] consumes it, along with
-    /// `found_queued`.
+    /// The earliest overdue timer found so far in the current examination. [`Self::examined`]
+    /// consumes it, along with `found_queued`.
     found_overdue: Option<Time>,
     found_queued: Vec<Queued>,
 }
@@ -41,8 +43,8 @@ impl LagTracker {
         self.found_overdue = overdue.into_iter().chain(self.found_overdue).min();
     }
 
-    /// Records a queued or running action as part of the current examination. Tasks are left out, because waiting for a person
-    /// is not lag.
+    /// Records a queued or running action as part of the current examination. Tasks are left out,
+    /// because waiting for a person is not lag.
     pub(super) fn saw_action(&mut self, owed: &Owed, now: Time) {
         if !owed.action.kind.goes_to(Destination::Person) {
             self.found_queued.push(Queued {
@@ -53,7 +55,8 @@ impl LagTracker {
         }
     }
 
-    /// Replaces a bucket's entries with the timers and actions just seen. An action that was already queued keeps its time.
+    /// Replaces a bucket's entries with the timers and actions just seen. An action that was
+    /// already queued keeps its time.
     pub(super) fn examined(&mut self, hash: u64) {
         self.overdue.note(hash, self.found_overdue.take());
         let before = self.dequeue(hash);
@@ -69,8 +72,8 @@ impl LagTracker {
         self.queued.insert(hash, self.found_queued.drain(..).collect());
     }
 
-    /// Stops tracking a customer hash that has nothing due any more. If it still has due work, the next examination updates its
-    /// entries.
+    /// Stops tracking a customer hash that has nothing due any more. If it still has due work, the
+    /// next examination updates its entries.
     pub(super) fn changed(&mut self, hash: u64, due: Option<Time>, context: &ShardContext) {
         let is_tracked = self.queued.contains_key(&hash) || self.overdue.has_time(hash);
         if is_tracked && due.is_none_or(|due| due > context.env.clock.now()) {

@@ -1,5 +1,6 @@
-//! Drives unfinished merges and unlinks. A record that is frozen for a merge *offers* its state to the surviving record, and an
-//! unlink sends a *detach* request. Also forwards the results of attempts whose execution a merge has moved.
+//! Drives unfinished merges and unlinks. A record that is frozen for a merge *offers* its state to
+//! the surviving record, and an unlink sends a *detach* request. Also forwards the results of
+//! attempts whose execution a merge has moved.
 
 use super::Scheduler;
 use crate::actions::contact;
@@ -21,7 +22,8 @@ use tokio::time::Instant;
 
 /// The delay before preparing a merge again if the record's history could not be read.
 const READ_AGAIN: Duration = Duration::from_secs(1);
-/// How long a router has to complete a merge that it started, before the shard's owner starts driving the merge too.
+/// How long a router has to complete a merge that it started, before the shard's owner starts
+/// driving the merge too.
 const CLAIM_GRACE: Duration = Duration::from_secs(2);
 
 /// Identifies one of the scheduler's background tasks for a record.
@@ -38,8 +40,9 @@ pub(super) enum LinkJob {
 }
 
 impl Scheduler {
-    /// Reschedules a customer after an applied decision. If a router has just frozen the record for a merge, the router gets
-    /// [`CLAIM_GRACE`] to complete it first. A new owner grants no such grace period.
+    /// Reschedules a customer after an applied decision. If a router has just frozen the record for
+    /// a merge, the router gets [`CLAIM_GRACE`] to complete it first. A new owner grants no such
+    /// grace period.
     pub(super) fn applied(&mut self, decision: AppliedDecision) {
         if decision.is_claim {
             let until = Instant::now() + CLAIM_GRACE;
@@ -49,7 +52,8 @@ impl Scheduler {
         }
     }
 
-    /// Takes over the merges that routers have started but not completed in time. Returns the time until the next check.
+    /// Takes over the merges that routers have started but not completed in time. Returns the time
+    /// until the next check.
     pub(super) fn check_claims(&mut self) -> Duration {
         while let Some(&(until, hash)) = self.claims.front() {
             let left = until.saturating_duration_since(Instant::now());
@@ -62,8 +66,9 @@ impl Scheduler {
         Duration::MAX
     }
 
-    /// Starts the requests for a record's unfinished merge and unlinks. If the record is frozen for a merge, its tasks and
-    /// leased calls are added to `work`, so that they stay on the work board.
+    /// Starts the requests for a record's unfinished merge and unlinks. If the record is frozen for
+    /// a merge, its tasks and leased calls are added to `work`, so that they stay on the work
+    /// board.
     pub(super) fn examine_links(
         &mut self,
         hash: u64,
@@ -115,8 +120,8 @@ impl Scheduler {
         });
     }
 
-    /// The attempts that a merging record has started but has no result for yet. The surviving record must wait for these
-    /// results instead of repeating the attempts.
+    /// The attempts that a merging record has started but has no result for yet. The surviving
+    /// record must wait for these results instead of repeating the attempts.
     fn in_flight(
         &self,
         who: &CustomerKey,
@@ -147,7 +152,8 @@ impl Scheduler {
         in_flight
     }
 
-    /// Delivers the result of an attempt once the merge has finished. The action counts as being attempted until then.
+    /// Delivers the result of an attempt once the merge has finished. The action counts as being
+    /// attempted until then.
     pub(super) fn forward(
         &mut self,
         (who, key): (CustomerKey, ExecutionKey),
@@ -178,8 +184,8 @@ impl Scheduler {
     }
 }
 
-/// Adds a frozen record's state to its merge offer. History does not move in a merge, so the offer also lists the signal types
-/// and sent messages found in it.
+/// Adds a frozen record's state to its merge offer. History does not move in a merge, so the offer
+/// also lists the signal types and sent messages found in it.
 async fn complete_offer(
     context: &Arc<ShardContext>,
     who: &CustomerKey,

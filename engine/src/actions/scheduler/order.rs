@@ -1,12 +1,13 @@
-//! Keeps a customer's updates to one external record, such as a CRM contact, in order. Each waits until the earlier ones have
-//! succeeded or permanently failed.
+//! Keeps a customer's updates to one external record, such as a CRM contact, in order. Each waits
+//! until the earlier ones have succeeded or permanently failed.
 
 use crate::catalog::View;
 use crate::shard::customer::CustomerState;
 use sojourn_journey::language::endpoint::record_of;
 use std::collections::HashSet;
 
-/// The pending actions that must wait for an earlier one, as (index in `customer.executions`, action number).
+/// The pending actions that must wait for an earlier one, as (index in `customer.executions`,
+/// action number).
 pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
     let mut pending = Vec::new();
     for (position, execution) in customer.executions.iter().enumerate() {
@@ -16,7 +17,8 @@ pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, 
     if pending.len() < 2 {
         return HashSet::new();
     }
-    // This sort order agrees with the order within a list of actions, so two actions never wait for each other.
+    // This sort order agrees with the order within a list of actions, so two actions never wait for
+    // each other.
     pending.sort_by_key(|(position, owed)| (owed.decided, *position, owed.number));
     let space = view.workspace(&customer.workspace);
     let mut busy = HashSet::new();

@@ -1,4 +1,5 @@
-//! Sets customers aside while their workspace is deleted or out of quota, and wakes them when it can continue.
+//! Sets customers aside while their workspace is deleted or out of quota, and wakes them when it
+//! can continue.
 
 use super::Scheduler;
 use crate::catalog::View;
@@ -11,30 +12,32 @@ use sojourn_journey::limits::{OWED_ACTIONS, OWED_BYTES};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// By workspace and quota, the hashes of waiting customers and when each entered its stage. A new owner finds them again,
-/// because their work is still due.
+/// By workspace and quota, the hashes of waiting customers and when each entered its stage. A new
+/// owner finds them again, because their work is still due.
 pub(super) type Parked = BTreeMap<(Arc<str>, Option<Daily>), HashMap<u64, Time>>;
 
 pub(super) fn allowance<'a>(view: &'a View, workspace: &str) -> Option<&'a Allowance> {
     view.workspace(workspace)?.allowance.as_ref()
 }
 
-/// Whether an execution is so close to its limit of pending actions that delaying them could cause its next action to be lost.
+/// Whether an execution is so close to its limit of pending actions that delaying them could cause
+/// its next action to be lost.
 pub(super) fn is_congested(execution: &Execution) -> bool {
     let bytes = execution.owed.iter().map(|owed| owed.action.body.len());
     execution.owed.len() > OWED_ACTIONS / 2 || bytes.sum::<usize>() > OWED_BYTES / 2
 }
 
 impl Scheduler {
-    /// Sets a customer aside until a quota has room again or, if `quota` is `None`, until the workspace is restored.
+    /// Sets a customer aside until a quota has room again or, if `quota` is `None`, until the
+    /// workspace is restored.
     pub(super) fn park(&mut self, quota: Option<Daily>, who: &CustomerKey, execution: &Execution) {
         let parked = self.parked.entry((who.workspace.clone(), quota));
         let since = execution.visit.began.at;
         parked.or_default().insert(who.hash, since);
     }
 
-    /// Wakes the customers that can continue. Customers who have been in their stage longest go first, so that a backlog of
-    /// more than a day's quota starves no one.
+    /// Wakes the customers that can continue. Customers who have been in their stage longest go
+    /// first, so that a backlog of more than a day's quota starves no one.
     pub(super) fn unpark(&mut self, now: Time) {
         if self.parked.is_empty() {
             return;

@@ -1,6 +1,6 @@
-//! Records the results of attempts. An outgoing attempt keeps its place in its queue until then, so a shard that cannot commit
-//! soon stops sending. The replica keeps the result in memory and resubmits it until it is applied, so the attempt is not
-//! repeated.
+//! Records the results of attempts. An outgoing attempt keeps its place in its queue until then, so
+//! a shard that cannot commit soon stops sending. The replica keeps the result in memory and
+//! resubmits it until it is applied, so the attempt is not repeated.
 
 use super::linking::LinkJob;
 use super::{LATER, SOON, Scheduler, Sent};
@@ -12,7 +12,8 @@ use sojourn_journey::executions::decide::AttemptResult;
 use std::time::Duration;
 
 impl Scheduler {
-    /// Sends the result of an attempt to its execution. With the execution's `id`, the result follows it across a merge.
+    /// Sends the result of an attempt to its execution. With the execution's `id`, the result
+    /// follows it across a merge.
     pub(super) fn record(
         &mut self,
         ours: (CustomerKey, ExecutionKey),
@@ -47,7 +48,8 @@ impl Scheduler {
         self.send(sent, input, None);
     }
 
-    /// Submits an action's saved result again. This is safe, because an execution ignores a result that it already has.
+    /// Submits an action's saved result again. This is safe, because an execution ignores a result
+    /// that it already has.
     pub(super) fn resubmit(&mut self, action: ActionId) {
         let Some(known) = self.context.outlet.result(&action) else {
             self.finish(&action);
@@ -58,7 +60,8 @@ impl Scheduler {
         self.record((who, key), Some(known.execution), number, known.attempt, known.result);
     }
 
-    /// Schedules a saved result to be submitted again, unless it has been applied. Returns whether it was scheduled.
+    /// Schedules a saved result to be submitted again, unless it has been applied. Returns whether
+    /// it was scheduled.
     pub(super) fn resubmit_later(&mut self, action: &ActionId, reply: &Reply) -> bool {
         let is_transient =
             matches!(reply, Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. });
@@ -66,8 +69,8 @@ impl Scheduler {
             return false;
         };
         if !is_transient {
-            // Free the queue slot, so that an execution that keeps rejecting its result does not block other customers'
-            // attempts.
+            // Free the queue slot, so that an execution that keeps rejecting its result does not
+            // block other customers' attempts.
             self.free_slot(action);
             if !self.awaits_result(action, known.attempt) {
                 return false;

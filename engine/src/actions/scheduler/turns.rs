@@ -1,8 +1,9 @@
-//! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
-//! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry. The next
-//! shard has its turn while that entry is committed and applied, but only a few turns can be in flight, so that signals do not
-//! queue behind them in the log. A shard with a backlog also lets the signals in flight finish before it fires again.
-//! Audiences that change for many customers use the same turns.
+//! When thousands of timers are due together, a node's shards take turns: each fires a few, and
+//! waits until they are decided. A signal therefore never waits behind more than one turn, while
+//! the timers of a turn still share a log entry. The next shard has its turn while that entry is
+//! committed and applied, but only a few turns can be in flight, so that signals do not queue
+//! behind them in the log. A shard with a backlog also lets the signals in flight finish before it
+//! fires again. Audiences that change for many customers use the same turns.
 
 use crate::request::{InFlight as Requests, Share};
 use std::collections::VecDeque;
@@ -11,23 +12,26 @@ use std::time::Duration;
 use tokio::sync::{AcquireError, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// The most inputs, such as timers, that a shard may submit in one turn. A signal waits for half a turn on average, so longer
-/// turns delay signals, while shorter ones need more log entries. `trial timers` measures both effects.
+/// The most inputs, such as timers, that a shard may submit in one turn. A signal waits for half a
+/// turn on average, so longer turns delay signals, while shorter ones need more log entries.
+/// `trial timers` measures both effects.
 const DECISIONS: usize = 40;
 /// The most customers whose audience memberships are refreshed in one turn.
 pub(crate) const REFRESHES: usize = 80;
 /// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
-/// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.
+/// A turn stops counting as in flight after this long. It must exceed the time of a commit on a
+/// busy node.
 const LONGEST_IN_FLIGHT: Duration = Duration::from_millis(500);
-/// How long a shard with a backlog of timers waits for signals in flight before each turn. The wait is bounded so that timers
-/// still fire on a node that always has signals in flight.
+/// How long a shard with a backlog of timers waits for signals in flight before each turn. The wait
+/// is bounded so that timers still fire on a node that always has signals in flight.
 const GIVE_WAY: Duration = Duration::from_millis(4);
-/// The semaphore permits per turn. One is returned when the turn's inputs have been decided, and the other when they have been
-/// committed and answered.
+/// The semaphore permits per turn. One is returned when the turn's inputs have been decided, and
+/// the other when they have been committed and answered.
 const PERMITS: u32 = 2;
 
-/// Creates a semaphore that lets `count` shards decide their timers at once, and twice as many turns await their commits.
+/// Creates a semaphore that lets `count` shards decide their timers at once, and twice as many
+/// turns await their commits.
 pub fn at_once(count: usize) -> Arc<Semaphore> {
     Arc::new(Semaphore::new((count + 1) * PERMITS as usize - 1))
 }
@@ -75,7 +79,8 @@ struct InFlight {
     tokens: Vec<u64>,
 }
 
-/// Tracks one shard's turns at firing timers. If there is no node-wide semaphore, the shard never has to wait.
+/// Tracks one shard's turns at firing timers. If there is no node-wide semaphore, the shard never
+/// has to wait.
 #[derive(Default)]
 pub(super) struct Turns {
     all: Option<Arc<Semaphore>>,
@@ -87,7 +92,8 @@ pub(super) struct Turns {
     ended: Arc<Notify>,
     /// Something is due, but this shard must wait for its turn.
     wanted: bool,
-    /// Whether the latest turn reached [`DECISIONS`] inputs, which suggests that more timers are due.
+    /// Whether the latest turn reached [`DECISIONS`] inputs, which suggests that more timers are
+    /// due.
     has_backlog: bool,
 }
 
@@ -112,8 +118,8 @@ impl Turns {
         self.held = Some(share);
     }
 
-    /// Whether another timer may be fired now. Begins a turn if one is free, unless the shard has a backlog, which must
-    /// wait for [`Self::next`].
+    /// Whether another timer may be fired now. Begins a turn if one is free, unless the shard has a
+    /// backlog, which must wait for [`Self::next`].
     pub fn has_room(&mut self) -> bool {
         if self.all.is_none() {
             return true;
@@ -132,8 +138,8 @@ impl Turns {
         turn.is_some_and(|turn| turn.started < DECISIONS)
     }
 
-    /// The permit for [`Self::begin`], if this shard is waiting for a turn. `requests` counts the whole node's requests in
-    /// flight.
+    /// The permit for [`Self::begin`], if this shard is waiting for a turn. `requests` counts the
+    /// whole node's requests in flight.
     pub fn next(
         &self,
         requests: &Arc<Requests>,
@@ -142,8 +148,8 @@ impl Turns {
         let ahead = self.has_backlog.then(|| requests.clone());
         Some(async move {
             let permit = all.acquire_many_owned(PERMITS).await;
-            // Let the signals in flight finish first. The permit is held meanwhile, so that other shards cannot use it to fire
-            // their timers.
+            // Let the signals in flight finish first. The permit is held meanwhile, so that other
+            // shards cannot use it to fire their timers.
             if let Some(requests) = ahead {
                 let _ = tokio::time::timeout(GIVE_WAY, requests.drained()).await;
             }
@@ -151,8 +157,8 @@ impl Turns {
         })
     }
 
-    /// Counts an input towards the current turn, if there is one. The returned [`Share`] keeps the turn open until the input is
-    /// decided.
+    /// Counts an input towards the current turn, if there is one. The returned [`Share`] keeps the
+    /// turn open until the input is decided.
     pub fn fired(&mut self) -> Option<Arc<Share>> {
         let turn = self.current.as_mut()?;
         turn.started += 1;
@@ -183,7 +189,8 @@ impl Turns {
     fn forget_ended(&mut self) {
         self.current
             .take_if(|turn| turn.share.strong_count() == 0 || turn.begun.elapsed() >= LONGEST);
-        // Keep the current turn even if all its inputs are answered, because it may fire more timers.
+        // Keep the current turn even if all its inputs are answered, because it may fire more
+        // timers.
         let current = self.current.as_ref().and_then(|_| self.in_flight.pop_back());
         self.in_flight
             .retain(|turn| !turn.tokens.is_empty() && turn.begun.elapsed() < LONGEST_IN_FLIGHT);

@@ -12,18 +12,21 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_proto::v1;
 use std::time::Duration;
 
-/// After this many expired leases, a call is offered again only after a delay, in case it is what crashes the workers.
+/// After this many expired leases, a call is offered again only after a delay, in case it is what
+/// crashes the workers.
 const AT_ONCE: u32 = 3;
 
 impl Scheduler {
-    /// Why a new task cannot go to its assignee. Open and retried tasks stay open, so that they can be reassigned.
+    /// Why a new task cannot go to its assignee. Open and retried tasks stay open, so that they can
+    /// be reassigned.
     pub(super) fn task_refusal(
         &self,
         customer: &CustomerState,
         owed: &Owed,
         item: impl Fn() -> WorkItem,
     ) -> Option<String> {
-        // A new owner starts with an empty board, so a task counts as new only if its customer changed during this leadership.
+        // A new owner starts with an empty board, so a task counts as new only if its customer
+        // changed during this leadership.
         let is_new = owed.action.kind.goes_to(Destination::Person)
             && owed.attempts == 0
             && customer.last_at >= self.blocked.started

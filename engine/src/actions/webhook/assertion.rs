@@ -11,7 +11,8 @@ pub(super) const GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 /// How long an assertion is valid. Salesforce accepts no more than three minutes.
 const LIFETIME_SECONDS: i64 = 180;
 
-/// Signs an assertion with RS256. `credential` is a PEM key or the JSON key file of a Google service account.
+/// Signs an assertion with RS256. `credential` is a PEM key or the JSON key file of a Google
+/// service account.
 ///
 /// # Errors
 /// The credential is not a usable key. The message contains none of it.
@@ -79,7 +80,8 @@ mod tests {
         for label in ["PRIVATE KEY", "RSA PRIVATE KEY"] {
             for separator in ["\n", "\r\n", "\\n", "\n\n", "\n  ", " ", ""] {
                 let text = (block("CERTIFICATE") + &block(label)).replace('\n', separator);
-                // The dummy key is invalid, so "was rejected" proves that its PEM block was found and decoded.
+                // The dummy key is invalid, so "was rejected" proves that its PEM block was found
+                // and decoded.
                 let why = read_key(&text).unwrap_err();
                 assert!(why.starts_with("was rejected"), "{text:?} {why}");
             }

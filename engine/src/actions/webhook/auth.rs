@@ -19,7 +19,8 @@ const LONGEST_LIFETIME_SECONDS: u64 = 30 * 86_400;
 pub(super) struct Authorization {
     pub name: String,
     pub value: String,
-    /// The OAuth 2 access token in `value`, which can be renewed after a 401. `None` for other kinds of authentication.
+    /// The OAuth 2 access token in `value`, which can be renewed after a 401. `None` for other
+    /// kinds of authentication.
     pub access_token: Option<String>,
 }
 
@@ -142,7 +143,8 @@ impl Exchange<'_> {
                 vec![("grant_type", assertion::GRANT), ("assertion", &*signed)]
             }
         };
-        // A JWT assertion already identifies the client and contains the scope, so neither is sent separately.
+        // A JWT assertion already identifies the client and contains the scope, so neither is sent
+        // separately.
         let has_assertion = oauth.grant == Grant::JwtBearer;
         let scope = oauth.scope.as_deref().filter(|_| !has_assertion);
         form.extend(scope.map(|scope| ("scope", scope)));

@@ -1,17 +1,18 @@
-//! Finds a text whose characters may be escaped for HTML, JSON or a URL. Encoders disagree on which characters they escape
-//! and how, so each character is matched in all of its spellings.
+//! Finds a text whose characters may be escaped for HTML, JSON or a URL. Encoders disagree on which
+//! characters they escape and how, so each character is matched in all of its spellings.
 
 use crate::actions::email::entities;
 
 /// How many times a character may have been escaped, as in HTML within JSON.
 const LAYERS: usize = 3;
-/// The search's budget of comparisons per byte. Only text with many partial matches needs more than two.
+/// The search's budget of comparisons per byte. Only text with many partial matches needs more than
+/// two.
 const STEPS_PER_BYTE: usize = 8;
 /// No character reference is longer than this.
 const REFERENCE_BYTES: usize = 40;
 
-/// Replaces every occurrence of `wanted`, escaped or not. If the search exceeds its budget, the rest of the text is replaced
-/// too, so that no secret can slip through.
+/// Replaces every occurrence of `wanted`, escaped or not. If the search exceeds its budget, the
+/// rest of the text is replaced too, so that no secret can slip through.
 pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     let Some(first) = wanted.chars().next() else {
         return text.to_owned();
@@ -30,8 +31,8 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     replaced + &text[copied..]
 }
 
-/// Strips the longest possibly escaped form of `wanted` from the start of `text`, and returns the rest. Returns an empty string
-/// if `steps` runs out.
+/// Strips the longest possibly escaped form of `wanted` from the start of `text`, and returns the
+/// rest. Returns an empty string if `steps` runs out.
 fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> {
     let mut rests = vec![text];
     for character in wanted.chars() {
@@ -50,8 +51,8 @@ fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> 
     rests.first().copied()
 }
 
-/// Decodes the first character of `text` with zero to [`LAYERS`] levels of unescaping. Yields each result with the remaining
-/// text.
+/// Decodes the first character of `text` with zero to [`LAYERS`] levels of unescaping. Yields each
+/// result with the remaining text.
 fn readings(text: &str) -> impl Iterator<Item = (char, &str)> {
     let all = std::iter::successors(split_first(text), |&(read, rest)| match read {
         '&' => after_ampersand(rest),

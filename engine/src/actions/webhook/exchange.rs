@@ -18,7 +18,8 @@ pub(super) const AGENT: &str = concat!("sojourn/", env!("CARGO_PKG_VERSION"));
 pub(super) struct Exchange<'a> {
     pub sender: Sender<'a>,
     pub redactor: Redactor,
-    /// The endpoint's scheme, host and port. Errors show nothing else of its URL, which may be a secret.
+    /// The endpoint's scheme, host and port. Errors show nothing else of its URL, which may be a
+    /// secret.
     pub origin: String,
     /// Whether the request may have reached the endpoint, although no response came back.
     pub is_unanswered: bool,
@@ -109,7 +110,8 @@ impl<'a> Exchange<'a> {
         Ok(request.timeout(self.sender.timeout()).header("user-agent", AGENT))
     }
 
-    /// Sends the request, and sends it once more with a new access token if the first one is rejected.
+    /// Sends the request, and sends it once more with a new access token if the first one is
+    /// rejected.
     pub async fn send(
         &mut self,
         id: &str,

@@ -1,4 +1,5 @@
-//! Sends a request that belongs to no journey, such as an alert, with an endpoint's signature and credentials.
+//! Sends a request that belongs to no journey, such as an alert, with an endpoint's signature and
+//! credentials.
 
 use super::exchange::{self, Exchange};
 use super::outcome::header_map;
@@ -63,10 +64,12 @@ impl Notice {
         Ok(sandbox::describe(request))
     }
 
-    /// Makes one attempt. It bypasses the endpoint's queue, because the notice may be an alert that this queue is stuck.
+    /// Makes one attempt. It bypasses the endpoint's queue, because the notice may be an alert that
+    /// this queue is stuck.
     ///
     /// # Errors
-    /// The endpoint cannot be reached or did not accept the request. The message contains no secrets.
+    /// The endpoint cannot be reached or did not accept the request. The message contains no
+    /// secrets.
     pub async fn send(&self, sender: Sender<'_>) -> Result<(), NoticeError> {
         let definition = sender.definition()?;
         let timeout = sender.timeout();

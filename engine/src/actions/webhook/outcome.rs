@@ -35,7 +35,8 @@ fn is_result_read(attempt: &Attempt) -> bool {
     attempt.action.awaited.is_some() && is_read().unwrap_or(true)
 }
 
-/// Interprets a response. Without a definition, any 2xx succeeds, anything else is retried, and 410 disables the endpoint.
+/// Interprets a response. Without a definition, any 2xx succeeds, anything else is retried, and 410
+/// disables the endpoint.
 pub(super) async fn interpret(
     context: &ActionContext,
     exchange: &Exchange<'_>,
@@ -110,7 +111,8 @@ pub(super) async fn interpret(
                 Ok(result) if is_awaited && result != Value::Null => {
                     Ok(AttemptResult::Completed { detail, result })
                 }
-                // Fail the action, because conditions on a missing result would send the customer down the wrong branch.
+                // Fail the action, because conditions on a missing result would send the customer
+                // down the wrong branch.
                 Err(why) if is_read => {
                     let why = redactor.quote(&why);
                     let error =
@@ -150,7 +152,8 @@ pub(super) async fn interpret(
     })
 }
 
-/// Suppresses a recipient who has opted out at the provider. If that fails, the action is retried, so the opt-out is not lost.
+/// Suppresses a recipient who has opted out at the provider. If that fails, the action is retried,
+/// so the opt-out is not lost.
 async fn suppress(
     context: &ActionContext,
     attempt: &Attempt,

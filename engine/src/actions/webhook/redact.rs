@@ -25,7 +25,8 @@ impl Redactor {
         self.0.dedup();
     }
 
-    /// Adds the parts of a URL that may be secret. With `is_secret`, that includes its whole path and query.
+    /// Adds the parts of a URL that may be secret. With `is_secret`, that includes its whole path
+    /// and query.
     pub fn add_url(&mut self, url: &url::Url, is_secret: bool) {
         let rest = &url[url::Position::BeforePath..];
         let is_token = |part: &&str| {

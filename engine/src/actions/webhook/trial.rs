@@ -1,4 +1,5 @@
-//! Makes a test call to an endpoint at a user's request, and shows the request and response with their secrets masked.
+//! Makes a test call to an endpoint at a user's request, and shows the request and response with
+//! their secrets masked.
 
 use super::exchange::{self, AGENT, Exchange, Unsigned};
 use super::outcome::{header_map, opt_out, storable};
@@ -24,8 +25,8 @@ use url::Url;
 /// The most bytes of a response's body that are shown.
 const SHOWN_BYTES: usize = 64 * 1024;
 
-/// A validated test call. Before sending it, the caller must check that the workspace may contact its
-/// [recipients](Trial::recipients).
+/// A validated test call. Before sending it, the caller must check that the workspace may contact
+/// its [recipients](Trial::recipients).
 pub struct Trial<'a> {
     context: &'a ActionContext,
     workspace: &'a str,
@@ -100,8 +101,8 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Makes one attempt, or captures it in a sandbox. The attempt bypasses the endpoint's queue and circuit breaker, so it
-    /// can be used to find out why they are blocked.
+    /// Makes one attempt, or captures it in a sandbox. The attempt bypasses the endpoint's queue
+    /// and circuit breaker, so it can be used to find out why they are blocked.
     pub async fn send(&self, until: Instant) -> v1::TryEndpointResponse {
         if self.context.is_sandbox(self.workspace) {
             let request = v1::CapturedRequest {
@@ -228,7 +229,8 @@ impl<'a> Trial<'a> {
     }
 }
 
-/// Builds the action body for a test call. Inputs that are declared as lists or maps may be given as JSON text.
+/// Builds the action body for a test call. Inputs that are declared as lists or maps may be given
+/// as JSON text.
 fn body(
     definition: &Definition,
     operation: &str,

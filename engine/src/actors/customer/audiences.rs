@@ -1,4 +1,5 @@
-//! Brings a customer's audience memberships up to date, when they are due and after the steps of merges and unlinks.
+//! Brings a customer's audience memberships up to date, when they are due and after the steps of
+//! merges and unlinks.
 
 use super::AwakeCustomer;
 use super::draft::{Draft, Response};
@@ -24,7 +25,8 @@ impl AwakeCustomer {
         (self.living()).is_some_and(|known| known.linking.state == RecordState::Customer)
     }
 
-    /// A copy of the pending record with up-to-date memberships. For `force`, see [`turn::Input::CatchUp`].
+    /// A copy of the pending record with up-to-date memberships. For `force`, see
+    /// [`turn::Input::CatchUp`].
     pub(super) async fn caught_up(&mut self, force: bool) -> Result<CustomerState, Reply> {
         let mut record = self.record();
         let view = self.context.view();
@@ -55,8 +57,8 @@ impl AwakeCustomer {
         if !self.is_customer() {
             return Ok(Response::unchanged());
         }
-        // While timers are held after a restore, only update memberships. A signal that has yet to be resent may undo a
-        // change or move a date.
+        // While timers are held after a restore, only update memberships. A signal that has yet to
+        // be resent may undo a change or move a date.
         if self.context.view().sending.holds_timers() {
             return self.catch_up(true).await;
         }

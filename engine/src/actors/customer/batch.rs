@@ -1,4 +1,5 @@
-//! Applies a batch's operation to one execution, unless the customer's record shows that this has been done.
+//! Applies a batch's operation to one execution, unless the customer's record shows that this has
+//! been done.
 
 use super::AwakeCustomer;
 use super::draft::{Draft, Response};
@@ -21,7 +22,8 @@ use sojourn_proto::stored::{self, CatalogBatch};
 use sojourn_proto::v1::{self, BatchOutcome, BatchState};
 use std::sync::Arc;
 
-/// The answer to a batch item if the record is frozen, no longer has the execution, or has already processed the item.
+/// The answer to a batch item if the record is frozen, no longer has the execution, or has already
+/// processed the item.
 fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<Answer> {
     if record.linking.is_frozen() {
         return Some(Answer::Busy);
@@ -50,7 +52,8 @@ fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
     let of_journey = draft.changes.parts.iter().filter(|part| part.journey == execution.journey);
     let is_own =
         |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
-    // If the execution has no part in the decision, look for a refusal by the whole journey (run 0).
+    // If the execution has no part in the decision, look for a refusal by the whole journey (run
+    // 0).
     let has_own = of_journey.clone().any(is_own);
     of_journey.filter(|part| is_own(part) || !has_own && part.run == 0).find_map(|part| {
         if let Some(reason) = part.refusal() {
@@ -104,8 +107,8 @@ impl AwakeCustomer {
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
         let response = match selection.excludes(&view, &record.customer, execution, self.now()) {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
-            // Avoid the usual message, which quotes the reason for the hold: an erasure could not remove that from the
-            // batch's results.
+            // Avoid the usual message, which quotes the reason for the hold: an erasure could not
+            // remove that from the batch's results.
             None if holds && execution.hold.is_some() => {
                 Answer::Refused("it is already held".to_owned()).into()
             }
@@ -175,8 +178,9 @@ impl AwakeCustomer {
         Ok(Response::Decision(with_marks(draft, marks)))
     }
 
-    /// The executions that an item changes, starting with the listed one. A customer gets a signal only once, so it also goes
-    /// to their other selected executions. `None` if that depends on a shard that is unavailable.
+    /// The executions that an item changes, starting with the listed one. A customer gets a signal
+    /// only once, so it also goes to their other selected executions. `None` if that depends on a
+    /// shard that is unavailable.
     async fn targets(
         &self,
         selection: &Arc<Selection>,

@@ -1,7 +1,8 @@
-//! Corrects the time of a live signal that gives seconds or milliseconds instead of microseconds, and of a change of
-//! consent that is resent after a restore.
+//! Corrects the time of a live signal that gives seconds or milliseconds instead of microseconds,
+//! and of a change of consent that is resent after a restore.
 //!
-//! The decision records the corrected time, while duplicates are still compared by the content that was sent.
+//! The decision records the corrected time, while duplicates are still compared by the content that
+//! was sent.
 
 use super::AwakeCustomer;
 use super::draft::Response;

@@ -137,7 +137,8 @@ impl AwakeCustomer {
         let is_broadcast = matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == ENROLLED)
             && changes.parts.iter().any(|part| of_journey(&part.journey).is_some())
             && self.context.has(Feature::CompactBroadcasts);
-        // Keep a broadcast's `email.sent` out of the trace too if only audiences need it, because they read it from history.
+        // Keep a broadcast's `email.sent` out of the trace too if only audiences need it, because
+        // they read it from history.
         let is_broadcast = is_broadcast
             || (matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == SENT_SIGNAL && is_about_broadcast(sent))
                 && !workspace.reports_on(SENT_SIGNAL)
@@ -198,7 +199,8 @@ impl AwakeCustomer {
                 decision.parts.len()
             );
             self.answer(request, Reply::Refused(why.clone()));
-            // The actors hold changes that will not be proposed, so the customer restarts from the committed state.
+            // The actors hold changes that will not be proposed, so the customer restarts from the
+            // committed state.
             return Err(why.into());
         }
         self.take_over(&decision);

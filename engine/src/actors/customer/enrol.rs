@@ -82,7 +82,8 @@ impl AwakeCustomer {
         once::exclusion(&choices.unwrap_or_default(), self.me.hash, address)
     }
 
-    /// Records that a broadcast skips this member. The caller gets its answer once that has been applied.
+    /// Records that a broadcast skips this member. The caller gets its answer once that has been
+    /// applied.
     fn leave_out(
         &mut self,
         sent: &Arc<Input>,
@@ -165,8 +166,8 @@ impl AwakeCustomer {
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
         let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));
         marks.extend(address.map(|address| address.mark(BatchOutcome::Done)));
-        // Mark the new executions so that filters can select them by batch. A broadcast's executions are selected by journey
-        // instead.
+        // Mark the new executions so that filters can select them by batch. A broadcast's
+        // executions are selected by journey instead.
         if enrol.broadcast.is_empty() {
             let started = draft.changes.executions.iter();
             marks.extend(started.map(|e| subject(e.id(&batch.workspace)).reached()));

@@ -60,8 +60,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// The reply to an input that must not reach a record after its erasure. An opt-out may instead be stripped of its other
-    /// data and let through.
+    /// The reply to an input that must not reach a record after its erasure. An opt-out may instead
+    /// be stripped of its other data and let through.
     pub(super) async fn screen_erased(
         &self,
         input: &mut Arc<Input>,
@@ -128,8 +128,8 @@ impl AwakeCustomer {
         let (Some(known), Some(since)) = (&self.known, sent.unless_erased_since) else {
             return false;
         };
-        // Use the time of removal, because `erased_at` is only the time of the request, and the record existed until its
-        // tombstone was written.
+        // Use the time of removal, because `erased_at` is only the time of the request, and the
+        // record existed until its tombstone was written.
         let removed_at = match known.late_before {
             Time(0) => known.erased_at.max(self.is_vacant.then_some(known.last_at)),
             cutoff => Some(cutoff),
@@ -137,13 +137,15 @@ impl AwakeCustomer {
         signal.identifiers.first() == Some(&self.me.key) && removed_at >= Some(Time(since))
     }
 
-    /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates a signal from before it.
+    /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates
+    /// a signal from before it.
     fn predates_erasure(&self, sent: &v1::Signal, time: Option<Time>) -> Result<bool, ReadError> {
         let Some((known, Some(erased_at))) = self.known.as_ref().map(|k| (k, k.erased_at)) else {
             return Ok(false);
         };
-        // If the customer was erased for inactivity, refuse only signals up to the retention cutoff. A newer signal that
-        // arrives late shows that they are still active, and must be kept.
+        // If the customer was erased for inactivity, refuse only signals up to the retention
+        // cutoff. A newer signal that arrives late shows that they are still active, and must be
+        // kept.
         let late_until = match known.late_before {
             Time(0) => erased_at,
             cutoff => cutoff,
@@ -159,7 +161,8 @@ impl AwakeCustomer {
         Ok(found.is_some_and(|(index, _)| index < known.first_index))
     }
 
-    /// Whether the customer has been inactive since before this time, and is not exempt from the retention period.
+    /// Whether the customer has been inactive since before this time, and is not exempt from the
+    /// retention period.
     fn is_inactive(&self, before: Time) -> bool {
         let record = self.living();
         let since = record.and_then(|one| inactivity::inactive_since(one, &self.context.view()));
@@ -181,7 +184,8 @@ impl AwakeCustomer {
             command_id: String::new(),
             step: Some(link_step::Step::Erase(step)),
         });
-        // Drop the packed record, because the erasure's decision must contain none of the customer's data.
+        // Drop the packed record, because the erasure's decision must contain none of the
+        // customer's data.
         self.returning = None;
         let key = RecordId::of(&self.me.workspace, &self.me.key).key();
         Response::Decision(self.draft(cause, Customer::new(key).into()))

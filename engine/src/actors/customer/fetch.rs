@@ -1,4 +1,5 @@
-//! Fetches the data that a turn needs: the customer's earlier signals, places under entry caps, and settled executions.
+//! Fetches the data that a turn needs: the customer's earlier signals, places under entry caps, and
+//! settled executions.
 
 use super::AwakeCustomer;
 use crate::catalog::View;
@@ -23,7 +24,8 @@ impl AwakeCustomer {
         }
         match need {
             Need::Fill => {
-                // An action's result cannot wait for other shards, because rejecting it would repeat the action.
+                // An action's result cannot wait for other shards, because rejecting it would
+                // repeat the action.
                 let can_wait = !matches!(input, Input::ActionResult { .. });
                 fetched.fill = Some(self.fill(&workspace.audiences, can_wait).await?);
             }

@@ -1,7 +1,9 @@
-//! Keeps consent that a wrong clock dated in the future from overriding the opt-outs that follow it.
+//! Keeps consent that a wrong clock dated in the future from overriding the opt-outs that follow
+//! it.
 //!
-//! The true time of such consent is lost, so it is backdated to the earliest time at which it can have been given. That is
-//! an ordinary change of an attribute, which replicas of every release apply alike.
+//! The true time of such consent is lost, so it is backdated to the earliest time at which it can
+//! have been given. That is an ordinary change of an attribute, which replicas of every release
+//! apply alike.
 
 use super::AwakeCustomer;
 use super::corrected_time::CorrectedTime;
@@ -28,8 +30,8 @@ impl AwakeCustomer {
         consent::resubscribed_at(customer).filter(|at| self.context.env.clock.is_future(*at))
     }
 
-    /// If the customer's consent is still dated in the future, gives an opt-out the same time. The opt-out then applies,
-    /// because it wins ties.
+    /// If the customer's consent is still dated in the future, gives an opt-out the same time. The
+    /// opt-out then applies, because it wins ties.
     pub(super) fn after_future_consent(&self, signal: &Signal) -> Option<CorrectedTime> {
         if signal.history || signal.time.is_none() || !consent::opts_out(signal) {
             return None;
@@ -63,8 +65,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// The change that backdates a record's consent if it is later than `now`, and applies any opt-out that was ignored
-    /// because of the wrong date.
+    /// The change that backdates a record's consent if it is later than `now`, and applies any
+    /// opt-out that was ignored because of the wrong date.
     fn backdating(&self, known: &CustomerState, now: Time) -> Result<CustomerChange, ReadError> {
         let mut change = CustomerChange::default();
         if consent::resubscribed_at(&known.customer) <= Some(now) {
@@ -79,7 +81,8 @@ impl AwakeCustomer {
             }
             match decision.cause {
                 _ if decision.at <= now => (earliest, opt_out) = (decision.at, None),
-                // After a merge, the consent may come from the other record and predate all of this record's decisions.
+                // After a merge, the consent may come from the other record and predate all of this
+                // record's decisions.
                 Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
                     earliest = UNKNOWN_TIME
                 }
@@ -107,7 +110,8 @@ impl AwakeCustomer {
         Ok(change)
     }
 
-    /// Drafts a decision that backdates the record's consent and, with `rewind_to`, its other times.
+    /// Drafts a decision that backdates the record's consent and, with `rewind_to`, its other
+    /// times.
     pub(super) fn draft_backdating(
         &self,
         record: &CustomerState,

@@ -15,12 +15,14 @@ use std::sync::Arc;
 const TIMERS_IN_FLIGHT: usize = 64;
 
 impl AwakeCustomer {
-    /// Handles a customer's last imported signal, and answers once their remaining overdue timers are applied too.
+    /// Handles a customer's last imported signal, and answers once their remaining overdue timers
+    /// are applied too.
     pub(super) async fn last_of_history(&mut self, mut request: Request) -> Result<(), Fault> {
         let (signal, receipt) = self.own_request(request.input.clone());
         let (end, finished) = self.own_request(request.input.clone());
         request.decided = true;
-        // Wait in a separate task. An ignored decision is requeued as a new request, which cannot start until this turn ends.
+        // Wait in a separate task. An ignored decision is requeued as a new request, which cannot
+        // start until this turn ends.
         tokio::spawn(async move {
             let Ok(reply) = receipt.await else { return };
             let is_receipt = matches!(reply, Reply::Receipt(_));

@@ -46,13 +46,15 @@ impl AwakeCustomer {
         self.await_decision(self.last()).await;
         if !self.is_applied().map_err(Reply::internal)? {
             if self.is_vacant {
-                // A tombstone can be replaced without going through this awake customer, so reload it for the next request.
+                // A tombstone can be replaced without going through this awake customer, so reload
+                // it for the next request.
                 self.unread = super::Unread::Evicted;
             }
             return Ok(Answer::Busy.into());
         }
         let mut record = match step {
-            // These steps transfer history to another customer, so bring the audiences up to date first.
+            // These steps transfer history to another customer, so bring the audiences up to date
+            // first.
             Step::Freeze(_) | Step::Offer(_) | Step::Unlink(_) => self.caught_up(true).await?,
             Step::Batch(_) => self.caught_up(false).await?,
             _ => self.record(),
@@ -195,7 +197,8 @@ impl AwakeCustomer {
         };
         let view = self.context.view();
         let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);
-        // Have the offer retried if either shard's catalog has changed since its record's audiences were updated.
+        // Have the offer retried if either shard's catalog has changed since its record's audiences
+        // were updated.
         if theirs.customer.audiences.record().position > view.position
             || (self.is_customer() && audiences.is_some_and(|a| !a.is_current(&record.customer)))
         {

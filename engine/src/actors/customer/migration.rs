@@ -1,4 +1,5 @@
-//! Fetches what the rules need for a migration: the new version, and the values that it takes from earlier signals.
+//! Fetches what the rules need for a migration: the new version, and the values that it takes from
+//! earlier signals.
 
 use super::AwakeCustomer;
 use super::part::PartContext;

@@ -24,13 +24,14 @@ pub(super) struct PartContext<'a> {
     pub customer: &'a Arc<Customer>,
     pub workspace: &'a WorkspaceView,
     pub moment: Moment,
-    /// Whether the signal is for other executions, so that this one only sees the change to the customer.
+    /// Whether the signal is for other executions, so that this one only sees the change to the
+    /// customer.
     pub touched: bool,
 }
 
 impl AwakeCustomer {
-    /// Asks one execution's actor to decide its part, and returns the execution's new state. A skipped execution has none: it
-    /// is advanced in place once the decision is proposed.
+    /// Asks one execution's actor to decide its part, and returns the execution's new state. A
+    /// skipped execution has none: it is advanced in place once the decision is proposed.
     pub(super) async fn part(
         &mut self,
         context: PartContext<'_>,

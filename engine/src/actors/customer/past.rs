@@ -15,7 +15,8 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The reply to an input whose history could not be read. A failure on another shard can be retried.
+/// The reply to an input whose history could not be read. A failure on another shard can be
+/// retried.
 pub(super) fn unread(error: ReadError) -> Reply {
     match error {
         ReadError::Elsewhere => {
@@ -26,8 +27,8 @@ pub(super) fn unread(error: ReadError) -> Reply {
 }
 
 impl AwakeCustomer {
-    /// Computes new audience measures from the customer's history. If a shard is unavailable and the input cannot wait, the
-    /// result is partial.
+    /// Computes new audience measures from the customer's history. If a shard is unavailable and
+    /// the input cannot wait, the result is partial.
     pub(super) async fn fill(&self, audiences: &Audiences, can_wait: bool) -> Result<Fill, Reply> {
         let record = self.traced_record()?;
         let reading = Reading::for_audiences(&self.context, audiences, &record);
@@ -62,7 +63,8 @@ impl AwakeCustomer {
             .map(Answer::Past)
     }
 
-    /// Updates the activity summaries of both records in a merge, and the audiences of the offered record.
+    /// Updates the activity summaries of both records in a merge, and the audiences of the offered
+    /// record.
     pub(super) async fn prepare_merge(
         &self,
         ours: &mut CustomerState,

@@ -1,7 +1,8 @@
 //! Detects duplicates of imported rows, for as long as the original is in the history of the
 //! customer or of a record merged into it.
 //!
-//! The receipt index covers only one record and the deduplication window. [`old_ids`] finds older IDs.
+//! The receipt index covers only one record and the deduplication window. [`old_ids`] finds older
+//! IDs.
 
 use super::AwakeCustomer;
 use super::past::unread;

@@ -22,7 +22,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Sends the reply from [`Self::diversion`], unless the request is a duplicate and gets its original receipt.
+    /// Sends the reply from [`Self::diversion`], unless the request is a duplicate and gets its
+    /// original receipt.
     pub(super) fn divert(&mut self, request: Request, reply: Reply) -> Result<(), Fault> {
         match (self.unless_repeated(request)?, &reply) {
             // Skip the leadership check. Even if a newer owner has created the record, a stale
@@ -41,7 +42,8 @@ impl AwakeCustomer {
         let workspace = view.workspace(&self.me.workspace);
         let settings = workspace.and_then(|workspace| workspace.identity());
         let Some(routing) = routing else {
-            // A signal without routing comes from a node that does not have the identity settings yet.
+            // A signal without routing comes from a node that does not have the identity settings
+            // yet.
             let is_listed = settings.is_some_and(|s| s.rank(&self.me.key.name).is_some());
             return (is_listed || self.elsewhere().is_some()).then_some(MERGING);
         };
@@ -66,8 +68,8 @@ impl AwakeCustomer {
         };
         let conflicts = |i: &_| routing.conflicts.iter().any(|c| c.identifier == *i);
         let has_all = route.identifiers.iter().all(|i| owns(i) || conflicts(i));
-        // The customer must own the claimed identifier, because the router treats a receipt as proof of the merge, even if
-        // its settings differ from the owner's.
+        // The customer must own the claimed identifier, because the router treats a receipt as
+        // proof of the merge, even if its settings differ from the owner's.
         let has_claimed = routing.claim.as_ref().is_none_or(|c| owns(&c.identifier));
         (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(self.for_claims())))
     }
@@ -76,13 +78,14 @@ impl AwakeCustomer {
     /// or `None` if it must use the full merge protocol.
     fn for_claims(&self) -> Option<Resolved> {
         let resolved = self.resolved();
-        // Report only a committed revision. A stale revision merely gets the claim declined, but an uncommitted number could
-        // later be reused by a different step.
+        // Report only a committed revision. A stale revision merely gets the claim declined, but an
+        // uncommitted number could later be reused by a different step.
         let is_committed = resolved.revision == 0 || self.is_applied().unwrap_or(false);
         (is_committed && self.context.has(Feature::Claims)).then_some(resolved)
     }
 
-    /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an identifier.
+    /// The offer that arrives with a signal, if its router has [claimed](crate::linking::claim) an
+    /// identifier.
     pub(super) fn offer_with(&self, input: &Input) -> Option<Arc<Input>> {
         let Input::Signal { signal, routing, .. } = input else {
             return None;

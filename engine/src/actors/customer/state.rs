@@ -1,4 +1,5 @@
-//! Loads and evicts a customer's record, reads its committed state, and finds the receipts of repeated requests.
+//! Loads and evicts a customer's record, reads its committed state, and finds the receipts of
+//! repeated requests.
 
 use super::draft::Response;
 use super::{AwakeCustomer, Fault};
@@ -67,9 +68,11 @@ impl AwakeCustomer {
     /// Loads the committed record if it is in memory and no pending decision can still change it.
     /// Otherwise returns the reason why it has yet to be read.
     fn wake(&mut self) -> Result<Unread, Unreadable> {
-        // Check for pending decisions before reading the state, so that a decision applied in between is not missed.
+        // Check for pending decisions before reading the state, so that a decision applied in
+        // between is not missed.
         let before = self.context.pending.last_of(self.me.hash);
-        // The injected `SequenceNumber` bug skips this wait, which would otherwise hide the bug from simulations.
+        // The injected `SequenceNumber` bug skips this wait, which would otherwise hide the bug
+        // from simulations.
         if let Some(before) = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber)) {
             return Ok(Unread::Until(before));
         }
@@ -106,7 +109,8 @@ impl AwakeCustomer {
         self.known.as_ref()?.last
     }
 
-    /// Waits until a decision has been applied or ignored. Only applied decisions are in the trace and the history.
+    /// Waits until a decision has been applied or ignored. Only applied decisions are in the trace
+    /// and the history.
     pub(super) async fn await_decision(&self, id: Option<DecisionId>) {
         if let Some(fate) = id.and_then(|id| self.context.pending.fate_of(id)) {
             // The sender is dropped once the decision's outcome is known.
@@ -135,12 +139,14 @@ impl AwakeCustomer {
         Ok(match (state.open(self.me.hash)?, &self.returning) {
             (Lookup::Here(bucket), _) => bucket,
             (Lookup::Evicted { .. }, Some(packed)) => state.opened.unpack(self.me.hash, packed)?,
-            // The pending state is out of date, so the next decision will be ignored and made again.
+            // The pending state is out of date, so the next decision will be ignored and made
+            // again.
             (Lookup::Evicted { .. } | Lookup::Nobody, _) => Arc::default(),
         })
     }
 
-    /// Replies to a duplicate request with its original receipt. Returns the request if it is not a duplicate.
+    /// Replies to a duplicate request with its original receipt. Returns the request if it is not a
+    /// duplicate.
     pub(super) fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, Fault> {
         let Some(id) = self.id_of(&request.input) else {
             return Ok(Some(request));
@@ -193,7 +199,8 @@ impl AwakeCustomer {
         }))
     }
 
-    /// Evicts a record that has been idle for the deduplication window, or expires the history of an evicted one.
+    /// Evicts a record that has been idle for the deduplication window, or expires the history of
+    /// an evicted one.
     pub(super) async fn evict(&mut self) -> Result<Response, Reply> {
         let now = self.now();
         let packed = self.returning.as_ref();

@@ -15,8 +15,8 @@ use std::time::Duration;
 /// How often a waiting decision checks whether the time has been confirmed.
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
-/// Waits until the node's time is confirmed. If the next clock comparison fails to confirm it, the leadership ends and
-/// cancels this wait.
+/// Waits until the node's time is confirmed. If the next clock comparison fails to confirm it, the
+/// leadership ends and cancels this wait.
 pub(super) async fn until_confirmed(clock: &Clock) {
     while clock.confirmed().is_none() {
         tokio::time::sleep(CHECK_EVERY).await;
@@ -24,8 +24,9 @@ pub(super) async fn until_confirmed(clock: &Clock) {
 }
 
 impl AwakeCustomer {
-    /// The time of the next decision, which is never before the record's last decision. Even while the shard's time is being
-    /// repaired, a new opt-out must not look older than the consent that it withdraws.
+    /// The time of the next decision, which is never before the record's last decision. Even while
+    /// the shard's time is being repaired, a new opt-out must not look older than the consent that
+    /// it withdraws.
     pub(super) fn now(&self) -> Time {
         let at = self.session.at();
         self.living().map_or(at, |known| at.max(known.last_at))

@@ -1,5 +1,5 @@
-//! Runs a [turn](sojourn_journey::customers::turn) on the pending state: fetches the data that it needs, asks the executions' actors,
-//! and drafts the decision on its outcome.
+//! Runs a [turn](sojourn_journey::customers::turn) on the pending state: fetches the data that it
+//! needs, asks the executions' actors, and drafts the decision on its outcome.
 
 use super::AwakeCustomer;
 use super::draft::{Draft, Response, sweep};
@@ -89,7 +89,8 @@ impl AwakeCustomer {
                     check_readable(workspace, &signal.kind, !turn.planned().is_empty())?;
                     self.date_new_consent(&mut turn.changes);
                 }
-                // Add an ended execution from history to the pending state only while it decides this input.
+                // Add an ended execution from history to the pending state only while it decides
+                // this input.
                 if let Some((known, ended)) = self.known.as_mut().zip(ended.clone()) {
                     known.executions.push(ended);
                 }

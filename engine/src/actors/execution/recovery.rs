@@ -6,7 +6,8 @@ use sojourn_journey::executions::execution::Execution;
 use std::fmt;
 use std::sync::Arc;
 
-/// The error with which an actor fails. It has everything that the supervisor needs to start a replacement.
+/// The error with which an actor fails. It has everything that the supervisor needs to start a
+/// replacement.
 #[derive(thiserror::Error)]
 #[error("{error}")]
 pub(in crate::actors) struct Crash {

@@ -1,5 +1,5 @@
-//! Provides an actor for each execution that wakes. Starting and stopping an actor costs more than a decision, so released
-//! actors are kept for a few seconds for reuse.
+//! Provides an actor for each execution that wakes. Starting and stopping an actor costs more than
+//! a decision, so released actors are kept for a few seconds for reuse.
 
 use super::{Decide, ExecutionActor};
 use parking_lot::Mutex;
@@ -17,8 +17,8 @@ impl ExecutionActors {
         ExecutionActors { supervisor, spares: Mutex::default() }
     }
 
-    /// An actor that has no execution, so its first message must set [`Decide::wakes_with`]. `None` if the leadership is
-    /// ending.
+    /// An actor that has no execution, so its first message must set [`Decide::wakes_with`]. `None`
+    /// if the leadership is ending.
     pub async fn acquire(&self) -> Option<ActorRef<Decide>> {
         let spare = self.spares.lock().pop();
         if spare.is_some() {

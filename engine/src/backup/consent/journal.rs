@@ -1,4 +1,5 @@
-//! A replica's latest changes, by log index. A journal is not stored: replaying the log after a restart fills it again.
+//! A replica's latest changes, by log index. A journal is not stored: replaying the log after a
+//! restart fills it again.
 
 use std::collections::VecDeque;
 

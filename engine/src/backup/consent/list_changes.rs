@@ -54,8 +54,8 @@ pub(crate) fn note(journal: &mut ListJournal, index: u64, change: &CatalogChange
     }
 }
 
-/// Describes the whole suppression list as changes, for when the journal does not go back far enough. `list` must reflect the
-/// catalog's log up to `index`. Blocks.
+/// Describes the whole suppression list as changes, for when the journal does not go back far
+/// enough. `list` must reflect the catalog's log up to `index`. Blocks.
 pub fn snapshot(list: &Suppressions, index: u64, at: i64) -> Vec<LoggedListChange> {
     let changes = list.workspaces().chain([""]).map(|workspace| {
         let entries = list.starting_at(workspace, Default::default());

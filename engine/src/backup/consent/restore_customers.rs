@@ -1,7 +1,8 @@
-//! Applies the consent log to the customers of shards that are being restored. All functions here block.
+//! Applies the consent log to the customers of shards that are being restored. All functions here
+//! block.
 //!
-//! The log identifies customers only by hash, so a customer who is newer than the backup gets a tombstone that holds only their
-//! consent. Their first signal or merge turns it into their record.
+//! The log identifies customers only by hash, so a customer who is newer than the backup gets a
+//! tombstone that holds only their consent. Their first signal or merge turns it into their record.
 
 use super::Logs;
 use crate::backup::restoring::Restore;
@@ -24,8 +25,8 @@ use sojourn_proto::stored::{self, ConsentSpan, Erasure};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-/// The sequence number after which this module's decisions start. The restore's erasures use the same log index, with lower
-/// numbers.
+/// The sequence number after which this module's decisions start. The restore's erasures use the
+/// same log index, with lower numbers.
 const FIRST_STEP: u32 = 1 << 30;
 
 /// A customer's consent at some time.
@@ -34,7 +35,8 @@ struct Consent {
     unsubscribed_at: Option<i64>,
     resubscribed_at: Option<i64>,
     as_of: i64,
-    /// The shard and log index at which the consent was read; `None` unless it comes from the cluster that made the backup.
+    /// The shard and log index at which the consent was read; `None` unless it comes from the
+    /// cluster that made the backup.
     read_at: Option<(u32, u64)>,
 }
 
@@ -48,8 +50,9 @@ impl Consent {
         }
     }
 
-    /// Whether `self` is not an opt-out, and the same shard has since recorded `other`, which may withdraw or backdate that
-    /// consent. This compares log indexes, so a wrong clock cannot affect it.
+    /// Whether `self` is not an opt-out, and the same shard has since recorded `other`, which may
+    /// withdraw or backdate that consent. This compares log indexes, so a wrong clock cannot affect
+    /// it.
     fn is_replaced_by(self, other: Consent) -> bool {
         let both = self.read_at.zip(other.read_at);
         both.is_some_and(|(ours, theirs)| ours.0 == theirs.0 && ours.1 < theirs.1)
@@ -57,8 +60,9 @@ impl Consent {
             && other.unsubscribed_at.or(other.resubscribed_at).is_some()
     }
 
-    /// The later of two consent states. Neither signals nor merges move a customer's latest choice back in time, so times
-    /// are comparable across shards. Consent that a wrong clock dated in the future always loses.
+    /// The later of two consent states. Neither signals nor merges move a customer's latest choice
+    /// back in time, so times are comparable across shards. Consent that a wrong clock dated in the
+    /// future always loses.
     fn latest(self, other: Consent) -> Consent {
         if self.is_replaced_by(other) {
             return other;
@@ -107,8 +111,9 @@ pub fn apply(
     }
     for (&id, logged) in &latest {
         let (record, packed) = restore.holder(id)?;
-        // A record that is still a pointer here is being unlinked, so apply only opt-outs to it. The unlink may hand it an
-        // opt-out, and the pointer has nothing from which to tell whether the logged consent is newer.
+        // A record that is still a pointer here is being unlinked, so apply only opt-outs to it.
+        // The unlink may hand it an opt-out, and the pointer has nothing from which to tell whether
+        // the logged consent is newer.
         if record.pointer().is_some() && logged.unsubscribed_at.is_none() {
             continue;
         }
@@ -121,8 +126,9 @@ pub fn apply(
     Ok(())
 }
 
-/// The change that brings a record's consent up to date with the log; `None` if it already is. The record's identifiers may
-/// have been unlinked since the backup and now disagree. An opt-out by any of them then wins, as in a merge.
+/// The change that brings a record's consent up to date with the log; `None` if it already is. The
+/// record's identifiers may have been unlinked since the backup and now disagree. An opt-out by any
+/// of them then wins, as in a merge.
 fn change_of(
     record: &CustomerState,
     before: Consent,
@@ -151,8 +157,8 @@ fn change_of(
     };
     set(UNSUBSCRIBED, Value::Bool(opt_out.is_some()), opt_out.or(consent)?);
     if let Some(at) = consent.filter(|_| consent != before.resubscribed_at) {
-        // Correct consent that a wrong clock dated in the future. The shard's owner would do so only if the restored shard's
-        // own time were in the future too.
+        // Correct consent that a wrong clock dated in the future. The shard's owner would do so
+        // only if the restored shard's own time were in the future too.
         let dated = match Time(at) {
             at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
                 consent::given_between(UNKNOWN_TIME, clock::wall())
@@ -172,7 +178,8 @@ impl Restore<'_> {
         Ok((record.unwrap_or_else(vacant), packed))
     }
 
-    /// Each identifier's latest consent in one cluster's log, apart from what has been erased since.
+    /// Each identifier's latest consent in one cluster's log, apart from what has been erased
+    /// since.
     fn latest(&self, log: &[ConsentSpan], deleted: &HashMap<&str, i64>) -> Result<Latest, String> {
         let mut latest = Latest::new();
         let entries =
@@ -200,7 +207,8 @@ impl Restore<'_> {
         Ok(latest)
     }
 
-    /// The record that holds an identifier's consent once the merges and unlinks in the backup have finished.
+    /// The record that holds an identifier's consent once the merges and unlinks in the backup have
+    /// finished.
     fn holder(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
         let mut found = self.record_or_new(id)?;
         let mut visited = BTreeSet::new();
@@ -244,7 +252,8 @@ impl Restore<'_> {
         let customers = machine.state.lock().customers;
         let verdict = self.decide(who, record.last, cause, change, returned);
         let mut state = machine.state.lock();
-        // Undo any change to the customer count: a tombstone is counted later, when it becomes a real customer.
+        // Undo any change to the customer count: a tombstone is counted later, when it becomes a
+        // real customer.
         state.customers = customers;
         state.pack_idle(tokio::time::Instant::now(), 1);
         match verdict? {

@@ -1,7 +1,9 @@
-//! Brings a backup's suppression list up to date with the consent log and the erasures that followed it.
+//! Brings a backup's suppression list up to date with the consent log and the erasures that
+//! followed it.
 //!
-//! The log's changes come in any order and may be repeated. An entry stays unless a removal is later both in the catalog's log
-//! and by the clock, because a cluster that was rolled back to disk snapshots reuses log indexes.
+//! The log's changes come in any order and may be repeated. An entry stays unless a removal is
+//! later both in the catalog's log and by the clock, because a cluster that was rolled back to disk
+//! snapshots reuses log indexes.
 
 use super::Logs;
 use super::list_changes::address_hash;
@@ -17,7 +19,8 @@ use sojourn_proto::stored::{ConsentSpan, Erasure, LoggedSuppression, Suppression
 use sojourn_proto::v1::Suppression;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// A change that is this many microseconds older than a backup may still be missing from it, as nodes' clocks differ.
+/// A change that is this many microseconds older than a backup may still be missing from it, as
+/// nodes' clocks differ.
 const CLOCK_MARGIN: i64 = 5_000_000;
 
 /// An entry's workspace, address hash, reason and topic.
@@ -47,7 +50,8 @@ fn any_after(stamps: Option<&Vec<Stamp>>, listed: Stamp) -> bool {
 #[derive(Default)]
 struct Removals<'a> {
     entries: HashMap<Key<'a>, Vec<Stamp>>,
-    /// When each workspace's whole list was cleared or replaced by a snapshot. The empty name stands for all workspaces.
+    /// When each workspace's whole list was cleared or replaced by a snapshot. The empty name
+    /// stands for all workspaces.
     lists: HashMap<&'a str, Vec<Stamp>>,
 }
 
@@ -78,14 +82,16 @@ impl<'a> Removals<'a> {
         any_after(self.entries.get(&key), listed) || self.replace(key.0, listed)
     }
 
-    /// Whether an entry was explicitly removed at or after `at`. Use this for entries from other clusters or from erasures:
-    /// their absence from a snapshot of this cluster's list does not mean that they were removed.
+    /// Whether an entry was explicitly removed at or after `at`. Use this for entries from other
+    /// clusters or from erasures: their absence from a snapshot of this cluster's list does not
+    /// mean that they were removed.
     fn remove_after(&self, key: Key<'a>, at: i64) -> bool {
         any_after(self.entries.get(&key), Stamp { index: 0, at })
     }
 }
 
-/// The entries that a cluster added and did not remove again, each with its own time and the stamp of its change.
+/// The entries that a cluster added and did not remove again, each with its own time and the stamp
+/// of its change.
 fn survivors<'a>(
     log: &'a [ConsentSpan],
     removals: &Removals<'a>,
@@ -96,8 +102,9 @@ fn survivors<'a>(
         let at = change.at;
         for entry in &change.listed {
             let key = key_of(&change.workspace, entry);
-            // For an entry in a snapshot, compare removals with the time at which the entry was added. A lagging replica can
-            // take its snapshot after a removal and still include the entry.
+            // For an entry in a snapshot, compare removals with the time at which the entry was
+            // added. A lagging replica can take its snapshot after a removal and still include the
+            // entry.
             let since = if change.replaces { entry.at } else { at };
             if !removals.remove(key, Stamp { index, at: since }) {
                 each(key, entry.at, Stamp { index, at });
@@ -172,7 +179,8 @@ fn change(list: &mut Suppressions, space: &str, remove: Vec<Suppression>, add: V
     }
 }
 
-/// Updates the list of a backup whose catalog is at `position`. `erasures` are those that the backup lacks, oldest first.
+/// Updates the list of a backup whose catalog is at `position`. `erasures` are those that the
+/// backup lacks, oldest first.
 pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Erasure]) -> Unnamed {
     for whole in erasures.iter().filter(|e| e.pseudonym.is_empty()) {
         list.clear(&whole.workspace);
@@ -230,13 +238,14 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
     unnamed
 }
 
-/// The hashes of suppressed addresses that a restore has added without knowing the addresses themselves.
+/// The hashes of suppressed addresses that a restore has added without knowing the addresses
+/// themselves.
 #[derive(Default)]
 pub struct Unnamed(BTreeSet<u128>);
 
 impl Unnamed {
-    /// Replaces hashed entries with the readable addresses found among a shard's customers. Erased customers' addresses stay
-    /// hashed. Blocks.
+    /// Replaces hashed entries with the readable addresses found among a shard's customers. Erased
+    /// customers' addresses stay hashed. Blocks.
     ///
     /// # Errors
     /// A customer cannot be read.
@@ -290,7 +299,8 @@ mod tests {
         list
     }
 
-    /// Steps are a log index, a time, and `+` to add Ann, `-` to remove her, or a snapshot with (`S`) or without (`s`) her.
+    /// Steps are a log index, a time, and `+` to add Ann, `-` to remove her, or a snapshot with
+    /// (`S`) or without (`s`) her.
     fn log(steps: &[(u64, i64, char)]) -> Vec<ConsentSpan> {
         let changes = |&(index, at, what): &(u64, i64, char)| -> Vec<LoggedListChange> {
             let ann = |wanted| Vec::from_iter((what == wanted).then(|| entry("ann@x")));
@@ -320,7 +330,8 @@ mod tests {
             (true, &[(11, 21, 's')], &[], false),
             (true, &[(11, 21, 'S')], &[], true),
             (true, &[(11, 25, 'S'), (12, 22, '-')], &[], false),
-            // The cluster was rolled back after the removal, so the later addition has a lower log index.
+            // The cluster was rolled back after the removal, so the later addition has a lower log
+            // index.
             (true, &[(15, 21, '-'), (11, 30, '+')], &[], true),
             (true, &[], &[(11, 21, '-'), (12, 22, 's')], true),
             (false, &[(12, 22, 's')], &[(11, 21, '+')], true),

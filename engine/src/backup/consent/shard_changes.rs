@@ -48,8 +48,8 @@ pub(crate) fn is_change(state: &ShardState, decision: &Decision) -> bool {
     sets_consent(decision) || (is_merge(decision) && spreads_opt_out())
 }
 
-/// The hashes of the customers whose consent may have changed after a log index. If the journal does not go back that
-/// far, these are all customers.
+/// The hashes of the customers whose consent may have changed after a log index. If the journal
+/// does not go back that far, these are all customers.
 pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
     let noted = machine.consent_journal.lock().after(after);
     if let Some(mut hashes) = noted {
@@ -72,16 +72,16 @@ pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
     }
 }
 
-/// Adds the customers with this hash to `span`, a segment of the consent log, if their consent has changed since the log index
-/// `span.after`. Blocks.
+/// Adds the customers with this hash to `span`, a segment of the consent log, if their consent has
+/// changed since the log index `span.after`. Blocks.
 ///
 /// # Errors
 /// The customers or their history cannot be read.
 pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Result<(), ReadError> {
     let (bucket, _) = read::bucket(machine, hash)?;
     let after = span.after;
-    // Include records that have been merged into another. The surviving record has their consent now, but the consent signals
-    // are still in their own history.
+    // Include records that have been merged into another. The surviving record has their consent
+    // now, but the consent signals are still in their own history.
     let was_merged = |record: &CustomerState| {
         let latest = record.recent.back();
         record.pointer().is_some() && latest.is_some_and(|signal| signal.index > after)
@@ -127,7 +127,8 @@ impl Changes {
                 self.given = given.map(|given| (given.occurred, decision.at));
                 self.merged_since.clear();
             }
-            // Log the corrected date, because consent dated in the future would override later opt-outs.
+            // Log the corrected date, because consent dated in the future would override later
+            // opt-outs.
             _ if decision.corrects_time() => {
                 if let Some(given) = decision.change.attributes.get(RESUBSCRIBED_AT) {
                     self.given = Some((given.occurred, decision.at));
@@ -141,8 +142,9 @@ impl Changes {
         }
     }
 
-    /// Logs an entry for each of the record's identifiers, because the backup may not have them linked yet. An opt-out
-    /// covers every identifier, but consent covers only the identifiers that the customer had at the time.
+    /// Logs an entry for each of the record's identifiers, because the backup may not have them
+    /// linked yet. An opt-out covers every identifier, but consent covers only the identifiers that
+    /// the customer had at the time.
     fn log(mut self, record: &CustomerState, span: &mut ConsentSpan) {
         span.signals.extend(self.signals);
         for link in &record.customer.links.linked {

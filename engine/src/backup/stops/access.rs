@@ -174,8 +174,8 @@ fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> 
     kept.disabled |= after.disabled;
     kept.grants.retain(|grant| after.grants.contains(grant) || allows(later, after, grant));
     if kept.grants != before.grants {
-        // A principal who was demoted after the backup has just lost their old grant, so give them the lesser grant that
-        // replaced it.
+        // A principal who was demoted after the backup has just lost their old grant, so give them
+        // the lesser grant that replaced it.
         for grant in after.grants.iter().filter(|grant| allows(backup, before, grant)) {
             if kept.grants.iter().all(|own| own.workspace != grant.workspace) {
                 kept.grants.push(grant.clone());

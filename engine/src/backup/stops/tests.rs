@@ -44,8 +44,8 @@ fn no_broadcast_continues_by_itself() {
         ended_at: (state != Sending).then_some(1),
         ..Default::default()
     };
-    // Columns: the batch number in the backup, the later state and batch number, the expected state after the restore, and
-    // whether it warns of duplicate emails.
+    // Columns: the batch number in the backup, the later state and batch number, the expected state
+    // after the restore, and whether it warns of duplicate emails.
     for (before, later, expected, warns) in [
         (None, (Sent, 7), Sent, false),
         (None, (Sending, 7), Paused, true),

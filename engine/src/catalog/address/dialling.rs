@@ -1,7 +1,8 @@
 //! Countries' dialling rules, which relate a national phone number to its international form.
 //!
-//! The rules are libphonenumber's. The `phonenumber` crate's own parser is not used, because it picks one reading where a
-//! check of consent needs all of them, and it can strip a trunk prefix twice.
+//! The rules are libphonenumber's. The `phonenumber` crate's own parser is not used, because it
+//! picks one reading where a check of consent needs all of them, and it can strip a trunk prefix
+//! twice.
 
 use phonenumber::Metadata;
 use phonenumber::metadata::DATABASE;
@@ -12,12 +13,14 @@ use std::sync::{LazyLock, OnceLock};
 
 /// North America's prefix for international calls. Elsewhere, national numbers can start with it.
 const AMERICAN_EXIT: &str = "011";
-/// Mexican and Argentine mobile numbers are written both with and without this digit after the calling code.
+/// Mexican and Argentine mobile numbers are written both with and without this digit after the
+/// calling code.
 const MOBILE_DIGITS: [(&str, &str); 2] = [("52", "1"), ("54", "9")];
 /// Brazil added a 9 after the area code of mobile numbers, which older WhatsApp accounts lack.
 const BRAZIL: &str = "55";
 
-/// All countries, sorted by calling code. Among countries that share a code, the main one comes first.
+/// All countries, sorted by calling code. Among countries that share a code, the main one comes
+/// first.
 static COUNTRIES: LazyLock<Vec<Country>> = LazyLock::new(|| {
     // Keep only countries. The database's other entries are services, such as satellite phones.
     let mut all: Vec<Country> =
@@ -108,8 +111,8 @@ impl Country {
             .collect()
     }
 
-    /// The possible national parts (after the calling code) of a number written as `digits`: with and without the trunk prefix
-    /// and optional mobile digits.
+    /// The possible national parts (after the calling code) of a number written as `digits`: with
+    /// and without the trunk prefix and optional mobile digits.
     fn variants(&self, digits: &str) -> BTreeSet<String> {
         let mut all = BTreeSet::from([digits.to_owned()]);
         // Italy and a few others have no trunk prefix, and the zero belongs to the number.
@@ -142,7 +145,8 @@ fn is_valid(international: &str) -> bool {
     })
 }
 
-/// Converts a number without a `+` to international form, if it can mean only one number in the `home` country.
+/// Converts a number without a `+` to international form, if it can mean only one number in the
+/// `home` country.
 pub fn complete(phone: Phone, home: Option<&Country>) -> Phone {
     let (Phone::Bare(digits), Some(home)) = (&phone, home) else {
         return phone;
@@ -156,8 +160,8 @@ pub fn complete(phone: Phone, home: Option<&Country>) -> Phone {
 
 /// Every form in which the suppression list may hold a number.
 ///
-/// A bare number that is not valid in the `home` country is tried with every calling code. That amounts to comparing trailing
-/// digits, but also finds entries that an erasure has hashed.
+/// A bare number that is not valid in the `home` country is tried with every calling code. That
+/// amounts to comparing trailing digits, but also finds entries that an erasure has hashed.
 pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
     let mut forms = BTreeSet::from([phone.to_string()]);
     let (Phone::International(digits) | Phone::Bare(digits)) = phone;

@@ -1,5 +1,5 @@
-//! Batches two kinds of proposal whose number grows with traffic: audit rows, and reservations under the caps of entry rules.
-//! Each log entry costs a disk sync.
+//! Batches two kinds of proposal whose number grows with traffic: audit rows, and reservations
+//! under the caps of entry rules. Each log entry costs a disk sync.
 
 use super::{Catalog, ChangeError};
 use crate::catalog::batcher::{Backlog, Batcher, Unanswered};
@@ -11,15 +11,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Reservations and audit rows share one queue for the right to propose, so together they delay another change by at most one
-/// batch.
+/// Reservations and audit rows share one queue for the right to propose, so together they delay
+/// another change by at most one batch.
 const LANE: &str = "bulk";
 /// The most reservations in one log entry or request.
 const BATCH_RESERVATIONS: usize = 2_000;
 /// The most reservations in flight below level 9, where each needs its own log entry and request.
 const SINGLE_RESERVATIONS: usize = 16;
-/// How long a group of unbatched reservations should block other catalog changes. The next group is smaller if this is
-/// exceeded.
+/// How long a group of unbatched reservations should block other catalog changes. The next group is
+/// smaller if this is exceeded.
 const TURN_TIME: Duration = Duration::from_millis(100);
 /// A log entry takes no further requests once it has this many audit rows.
 const BATCH_AUDIT_ROWS: usize = 500;
@@ -39,15 +39,16 @@ impl From<Unanswered> for ChangeError {
     }
 }
 
-/// How many unbatched reservations should fit in [`TURN_TIME`], given that the last `count` of them took `took`.
+/// How many unbatched reservations should fit in [`TURN_TIME`], given that the last `count` of them
+/// took `took`.
 fn singles_after(count: usize, took: Duration) -> usize {
     let fitting = count as f64 * TURN_TIME.div_duration_f64(took);
     (fitting as usize).clamp(1, SINGLE_RESERVATIONS)
 }
 
 impl Catalog {
-    /// Reserves a place under an entry rule's `at_most`, and returns whether there was one. The state machine decides this when
-    /// it applies the reservation.
+    /// Reserves a place under an entry rule's `at_most`, and returns whether there was one. The
+    /// state machine decides this when it applies the reservation.
     ///
     /// # Errors
     /// As for [`ChangeError`]. Repeating a reservation is safe.
@@ -96,8 +97,8 @@ impl Catalog {
             drop(turn);
             singles = singles_after(results.iter().flatten().count(), started.elapsed());
             let failure = results.into_iter().find_map(Result::err);
-            // Read each result from the state. An applied reservation either holds a place or found the cap full, so no result
-            // means that its proposal failed.
+            // Read each result from the state. An applied reservation either holds a place or found
+            // the cap full, so no result means that its proposal failed.
             for waiter in batch {
                 let failed = || failure.clone().unwrap_or(ChangeError::Busy);
                 let result = known(&waiter.request).ok_or_else(failed);

@@ -1,7 +1,8 @@
-//! Combines concurrent changes to the suppression list, such as the bounces and opt-outs of a mailing, into one log entry.
+//! Combines concurrent changes to the suppression list, such as the bounces and opt-outs of a
+//! mailing, into one log entry.
 //!
-//! Each caller prepares its own change from a draft that includes the earlier changes of the batch, so the results and audit
-//! rows are the same as if the changes had been committed one at a time.
+//! Each caller prepares its own change from a draft that includes the earlier changes of the batch,
+//! so the results and audit rows are the same as if the changes had been committed one at a time.
 
 use super::{Catalog, ChangeError, not_owner};
 use crate::catalog::CatalogState;
@@ -20,8 +21,8 @@ const BATCH_SUPPRESSIONS: usize = 1_000;
 /// Describes a change to the suppression list before it is prepared.
 pub struct ListRequest {
     pub workspace: String,
-    /// Whether the change removes entries. Removals and additions never share a log entry, because the state machine applies
-    /// all of an entry's removals before its additions.
+    /// Whether the change removes entries. Removals and additions never share a log entry, because
+    /// the state machine applies all of an entry's removals before its additions.
     pub removes: bool,
     /// The number of addresses.
     pub addresses: usize,
@@ -41,15 +42,16 @@ pub(super) struct Seat {
 
 struct Draft {
     state: Arc<CatalogState>,
-    /// The latest change, which is not in `state` yet. The next caller applies it, so a batch with a single caller never clones
-    /// the catalog.
+    /// The latest change, which is not in `state` yet. The next caller applies it, so a batch with
+    /// a single caller never clones the catalog.
     latest: Option<SuppressionChange>,
     combined: Option<SuppressionChange>,
     rows: Vec<AuditRow>,
 }
 
 impl Catalog {
-    /// Like [`Catalog::change_unviewed`], for the suppression list. `prepare` must return what `request` describes.
+    /// Like [`Catalog::change_unviewed`], for the suppression list. `prepare` must return what
+    /// `request` describes.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -80,7 +82,8 @@ impl Catalog {
             }
         }
         drop(seat.preparing);
-        // A caller with nothing to change waits too, because it may rely on an earlier change in the batch.
+        // A caller with nothing to change waits too, because it may rely on an earlier change in
+        // the batch.
         let _ = timeout_at(until, seat.outcome.changed()).await;
         seat.outcome.borrow().clone()
     }

@@ -1,7 +1,9 @@
-//! Lets a task change a private copy of the catalog. Within a rehearsal, [`Catalog`](super::Catalog) reads from the copy and
-//! applies changes to it instead of proposing them, so a dry run is checked by the same code as the real request.
+//! Lets a task change a private copy of the catalog. Within a rehearsal,
+//! [`Catalog`](super::Catalog) reads from the copy and applies changes to it instead of proposing
+//! them, so a dry run is checked by the same code as the real request.
 //!
-//! A handler that can be rehearsed must check [`is_active`] before it changes anything outside the catalog.
+//! A handler that can be rehearsed must check [`is_active`] before it changes anything outside the
+//! catalog.
 //!
 //! `node/admin/src/workspaces/rehearse.rs` lists those handlers.
 
@@ -29,7 +31,8 @@ struct Copied {
 }
 
 impl Rehearsal {
-    /// Runs a future against a private copy of `state`. `view` is rebuilt first if it is out of date.
+    /// Runs a future against a private copy of `state`. `view` is rebuilt first if it is out of
+    /// date.
     pub(super) async fn run<F: Future>(
         state: Arc<CatalogState>,
         view: Arc<View>,

@@ -1,8 +1,9 @@
-//! Serialises catalog changes fairly. A *turn* is the exclusive right to propose, and lasts until the proposed entries are
-//! applied.
+//! Serialises catalog changes fairly. A *turn* is the exclusive right to propose, and lasts until
+//! the proposed entries are applied.
 //!
-//! Each kind of change waits in its own queue, or *lane*, and only the head of each lane competes for the turn. However many
-//! requests of one kind arrive, another kind waits for at most one of them.
+//! Each kind of change waits in its own queue, or *lane*, and only the head of each lane competes
+//! for the turn. However many requests of one kind arrive, another kind waits for at most one of
+//! them.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

@@ -1,9 +1,10 @@
 //! The opt-outs that a returning customer inherits from their erased record.
 //!
-//! An erasure does not change whether a person may be contacted. The record's own opt-out or consent becomes a *lasting* entry
-//! in the suppression list, which has no topic and is stored under the hash of each identifier. An opt-out of an email address
-//! stays listed under that address, and is found through the hashes in the erasure's receipt. Both kinds apply until the person
-//! consents again.
+//! An erasure does not change whether a person may be contacted. The record's own opt-out or
+//! consent becomes a *lasting* entry in the suppression list, which has no topic and is stored
+//! under the hash of each identifier. An opt-out of an email address stays listed under that
+//! address, and is found through the hashes in the erasure's receipt. Both kinds apply until the
+//! person consents again.
 
 use super::{consent_after, consented_at};
 use crate::catalog::CatalogState;
@@ -14,8 +15,8 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 
-/// Whether an entry preserves a customer's overall opt-out or consent across an erasure. Such entries have no topic, and are
-/// listed under an identifier's hash rather than an address.
+/// Whether an entry preserves a customer's overall opt-out or consent across an erasure. Such
+/// entries have no topic, and are listed under an identifier's hash rather than an address.
 pub fn is_lasting(entry: &Suppression) -> bool {
     is_choice(entry.reason) && entry.topic.is_empty()
 }
@@ -31,13 +32,14 @@ pub(super) fn latest_in_force(entries: &[Suppression], customer: &Customer) -> O
 pub struct Inheritance {
     /// The opt-outs that apply unless the person's current record has newer consent.
     pub opt_outs: Vec<Suppression>,
-    /// The opt-outs that no longer apply, because the list records later consent under the same identifier.
+    /// The opt-outs that no longer apply, because the list records later consent under the same
+    /// identifier.
     pub withdrawn: Vec<Suppression>,
 }
 
 impl CatalogState {
-    /// Builds the suppression list entry that preserves a record's opt-out ([`LEFT`]) or consent ([`JOINED`]) across an
-    /// erasure; `None` if the feature level is too low.
+    /// Builds the suppression list entry that preserves a record's opt-out ([`LEFT`]) or consent
+    /// ([`JOINED`]) across an erasure; `None` if the feature level is too low.
     pub fn lasting_entry(
         &self,
         workspace: &str,
@@ -53,8 +55,9 @@ impl CatalogState {
         })
     }
 
-    /// Builds entries that record the customer's consent under each identifier, which permanently lifts the opt-outs inherited
-    /// from erased records. The consent on their record is not enough, because it can stop counting after a later merge.
+    /// Builds entries that record the customer's consent under each identifier, which permanently
+    /// lifts the opt-outs inherited from erased records. The consent on their record is not enough,
+    /// because it can stop counting after a later merge.
     pub fn lasting_consent(&self, workspace: &str, customer: &Customer) -> Vec<Suppression> {
         let entries = customer.owned().filter_map(|identifier| {
             let record = RecordId::of(workspace, identifier);
@@ -63,8 +66,8 @@ impl CatalogState {
         entries.collect()
     }
 
-    /// Whether an erasure must preserve a record's consent, because the suppression list has an entry that the consent may
-    /// override. `emails` are hashed addresses.
+    /// Whether an erasure must preserve a record's consent, because the suppression list has an
+    /// entry that the consent may override. `emails` are hashed addresses.
     pub fn needs_consent(&self, workspace: &str, record: RecordId, emails: &[String]) -> bool {
         let list = &self.suppressions;
         let mut hashes = self.erasures.emails_of(&record.to_string());
@@ -80,14 +83,14 @@ impl CatalogState {
     /// The time of the opt-out that must outlive a customer's record, if there is one.
     pub fn opt_out_to_keep(&self, workspace: &str, customer: &Customer) -> Option<i64> {
         let mut lasting = self.inheritance(workspace, &Subscriber::of(customer)).opt_outs;
-        // Leave out opt-outs that are listed under an address. A copy under the identifier would keep blocking the person after
-        // the address was removed from the list.
+        // Leave out opt-outs that are listed under an address. A copy under the identifier would
+        // keep blocking the person after the address was removed from the list.
         lasting.retain(is_lasting);
         consent::unsubscribed_at(customer).map(|at| at.0).max(latest_in_force(&lasting, customer))
     }
 
-    /// The opt-outs that a person inherits from erased records. Each identifier is checked separately, because they may have
-    /// belonged to different people.
+    /// The opt-outs that a person inherits from erased records. Each identifier is checked
+    /// separately, because they may have belonged to different people.
     pub fn inheritance(&self, workspace: &str, who: &Subscriber) -> Inheritance {
         let list = &self.suppressions;
         let mut found = Inheritance::default();

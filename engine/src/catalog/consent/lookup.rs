@@ -1,7 +1,8 @@
 //! The consent lookup that sending, previews and display share.
 //!
-//! [`CatalogState::listing`] collects what the suppression list says about a person, and [`Inquiry::objection`] judges it. The
-//! steps are separate because the check before sending gets its listing from the catalog's owner.
+//! [`CatalogState::listing`] collects what the suppression list says about a person, and
+//! [`Inquiry::objection`] judges it. The steps are separate because the check before sending gets
+//! its listing from the catalog's owner.
 
 use super::{addresses_of, inherited, is_in_force};
 use crate::catalog::CatalogState;
@@ -33,7 +34,8 @@ pub struct Inquiry<'a> {
 pub enum Objection {
     /// The customer has opted out of everything.
     Unsubscribed,
-    /// A recipient is on the suppression list, or the customer's email address is listed as unsubscribed.
+    /// A recipient is on the suppression list, or the customer's email address is listed as
+    /// unsubscribed.
     Listed(Suppression),
     /// The person is not subscribed to the message's topic.
     Topic(TopicChoice),
@@ -43,8 +45,8 @@ fn is_opt_out(entry: &Suppression) -> bool {
     entry.reason() == SuppressionReason::Unsubscribed
 }
 
-/// Whether an entry opts the customer out of every channel. An opt-out of their email address does, but a STOP reply covers
-/// only its phone number.
+/// Whether an entry opts the customer out of every channel. An opt-out of their email address does,
+/// but a STOP reply covers only its phone number.
 fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
     is_opt_out(entry)
         && addresses_of(customer, EMAIL).contains(&entry.address)
@@ -119,7 +121,8 @@ impl<'a> Inquiry<'a> {
 }
 
 impl CatalogState {
-    /// Everything that the list says about a person. It includes their topics if there is a `policy`.
+    /// Everything that the list says about a person. It includes their topics if there is a
+    /// `policy`.
     pub fn listing(
         &self,
         workspace: &str,
@@ -144,7 +147,8 @@ impl CatalogState {
         }
     }
 
-    /// Predicts the consent check before sending, using this replica's possibly stale suppression list.
+    /// Predicts the consent check before sending, using this replica's possibly stale suppression
+    /// list.
     pub fn objection(
         &self,
         workspace: &str,

@@ -1,10 +1,11 @@
-//! A secondary index that finds erasure IDs without decoding the receipts. Terms are indexed by hash, so callers must check
-//! each result for collisions.
+//! A secondary index that finds erasure IDs without decoding the receipts. Terms are indexed by
+//! hash, so callers must check each result for collisions.
 
 use crate::catalog::packed::PackedMap;
 use sojourn_proto::stored::Erasure;
 
-/// The length of an index key's prefix: one byte for the kind of term and eight for its value. The erasure's ID follows.
+/// The length of an index key's prefix: one byte for the kind of term and eight for its value. The
+/// erasure's ID follows.
 const PREFIX_BYTES: usize = 9;
 /// Sorts after every ID, because UTF-8 never contains this byte.
 pub(super) const AFTER_ALL_IDS: &[u8] = &[0xff];

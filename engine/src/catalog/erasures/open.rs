@@ -1,4 +1,5 @@
-//! The erasures with work left. Background jobs read them several times a second, so they are kept decoded.
+//! The erasures with work left. Background jobs read them several times a second, so they are kept
+//! decoded.
 
 use sojourn_proto::stored::Erasure;
 use std::sync::Arc;
@@ -6,7 +7,8 @@ use std::sync::Arc;
 /// A chunk of [`OpenErasures`] is split when it exceeds this many erasures.
 const RUN_ERASURES: usize = if cfg!(test) { 4 } else { 512 };
 
-/// Erasures sorted by ID, in non-empty chunks (runs). Clones share the chunks, so a change copies only one.
+/// Erasures sorted by ID, in non-empty chunks (runs). Clones share the chunks, so a change copies
+/// only one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenErasures(Vec<Arc<Vec<Arc<Erasure>>>>);
 
@@ -15,7 +17,8 @@ impl OpenErasures {
         self.0.iter().flat_map(|run| run.iter()).map(|erasure| &**erasure)
     }
 
-    /// The index of the chunk in which `id` belongs, and the result of searching it; `None` if there are no chunks.
+    /// The index of the chunk in which `id` belongs, and the result of searching it; `None` if
+    /// there are no chunks.
     fn find(&self, id: &str) -> Option<(usize, Result<usize, usize>)> {
         let run = self.0.get(1..)?.partition_point(|run| *run[0].id <= *id);
         Some((run, self.0[run].binary_search_by_key(&id, |e| &e.id)))

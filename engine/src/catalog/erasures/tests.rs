@@ -49,8 +49,8 @@ fn lookups_find_what_a_scan_finds() {
     }
 }
 
-/// Replicas at feature level 8 scan every erasure when they record a backup, so the indexed version must produce the same
-/// state.
+/// Replicas at feature level 8 scan every erasure when they record a backup, so the indexed version
+/// must produce the same state.
 #[test]
 fn a_backup_changes_what_a_scan_would_change() {
     let mut erasures = filled();

@@ -1,9 +1,10 @@
 //! Removes erased customers from the data of hooks.
 //!
-//! A dropped event has no known customer, so an erasure deletes all of the workspace's dropped events. Waiting events are
-//! usually delivered moments later, so they are deleted only if they would be routed to the erased customer, or if
-//! [`HookData::plan_erasure`] finds the customer in their content. The remaining waiting events are marked as disposable: if
-//! they time out, they are deleted rather than kept for replay.
+//! A dropped event has no known customer, so an erasure deletes all of the workspace's dropped
+//! events. Waiting events are usually delivered moments later, so they are deleted only if they
+//! would be routed to the erased customer, or if [`HookData::plan_erasure`] finds the customer in
+//! their content. The remaining waiting events are marked as disposable: if they time out, they are
+//! deleted rather than kept for replay.
 
 use super::{HookData, OfHook};
 use crate::erasure::{RecordId, hashed_address};
@@ -11,20 +12,21 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, KeptEvent};
 use std::collections::BTreeSet;
 
-/// The latest time of the data that an erasure deletes. Anything newer was received after the erasure, when the person
-/// returned.
+/// The latest time of the data that an erasure deletes. Anything newer was received after the
+/// erasure, when the person returned.
 pub fn covered_until(erasure: &Erasure) -> i64 {
     match (erasure.inactive_before, erasure.removed_at) {
-        // An erasure for inactivity covers only data up to its cutoff, since its customers have sent nothing later. These
-        // erasures run daily, and would otherwise keep deleting other people's recent events.
+        // An erasure for inactivity covers only data up to its cutoff, since its customers have
+        // sent nothing later. These erasures run daily, and would otherwise keep deleting other
+        // people's recent events.
         (Some(cutoff), _) => cutoff,
         (None, 0) => i64::MAX,
         (None, at) => at,
     }
 }
 
-/// Whether an event matches an erasure under the rule of release 0.3.0. Replicas of both releases must agree, so this cannot
-/// change.
+/// Whether an event matches an erasure under the rule of release 0.3.0. Replicas of both releases
+/// must agree, so this cannot change.
 fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
     event.signal.iter().flat_map(|s| [&s.data, &s.attributes]).any(|json| {
         let text = String::from_utf8_lossy(json);
@@ -85,7 +87,8 @@ impl HookData {
         }
     }
 
-    /// Applies erasures to a catalog that is being restored, and deletes the events that match them. Blocks.
+    /// Applies erasures to a catalog that is being restored, and deletes the events that match
+    /// them. Blocks.
     pub fn erase_offline(&mut self, erasures: &[Erasure]) {
         self.erase(&Vec::from_iter(erasures), Feature::ErasureMatching.min_level());
         for change in self.plan_erasure(erasures).0 {

@@ -12,7 +12,8 @@ pub struct EventList {
     /// Maps each event's number to its `kept_at`, so that expiry need not decode events.
     times: PackedMap,
     fingerprints: PackedMap,
-    /// An index by external record. Each key is a record's key followed by the number of an event about it.
+    /// An index by external record. Each key is a record's key followed by the number of an event
+    /// about it.
     by_record: PackedMap,
     /// The numbers of the waiting events whose record has a customer.
     ready: PackedMap,
@@ -85,7 +86,8 @@ impl EventList {
         };
     }
 
-    /// Adds an event. Returns false, and adds nothing, if an event with the same fingerprint is already listed.
+    /// Adds an event. Returns false, and adds nothing, if an event with the same fingerprint is
+    /// already listed.
     pub(super) fn insert(&mut self, event: &KeptEvent) -> bool {
         let fingerprint = event.fingerprint.to_be_bytes();
         if self.fingerprints.insert(&fingerprint, &[]).is_some() {

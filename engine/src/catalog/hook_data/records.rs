@@ -1,7 +1,8 @@
 //! Maps a hook's external records, such as orders, to their customers.
 //!
-//! Each record keeps a timestamped history of its links to customers, rather than only the current ones. Routing therefore does
-//! not depend on the order in which requests arrive, and a redelivered event goes to the same customer as before.
+//! Each record keeps a timestamped history of its links to customers, rather than only the current
+//! ones. Routing therefore does not depend on the order in which requests arrive, and a redelivered
+//! event goes to the same customer as before.
 
 use crate::catalog::packed::{PackedMap, unpack};
 use crate::erasure::RecordId;
@@ -15,9 +16,11 @@ const LINKS: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Records {
     all: PackedMap,
-    /// An index for expiry. Each key is the time at which a record was last linked, followed by the record's key.
+    /// An index for expiry. Each key is the time at which a record was last linked, followed by the
+    /// record's key.
     by_age: PackedMap,
-    /// An index for erasure. Each key is a customer's ID followed by the key of a record linked to them.
+    /// An index for erasure. Each key is a customer's ID followed by the key of a record linked to
+    /// them.
     by_customer: PackedMap,
     bytes: usize,
 }
@@ -40,8 +43,8 @@ fn customer_keys(workspace: &str, record: &HookRecord) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are broken by customer rather than
-/// by arrival.
+/// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are
+/// broken by customer rather than by arrival.
 fn rank(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
     let customer = link.customer.as_ref().map(|key| (key.name.as_str(), key.value.as_str()));
     (link.time, link.removed, customer)
@@ -53,7 +56,8 @@ fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
     }
     let place = links.partition_point(|other| rank(other) <= rank(&link));
     links.insert(place, link);
-    // Every update of a record, such as an order, repeats its link. Of consecutive identical links, keep only the first and last.
+    // Every update of a record, such as an order, repeats its link. Of consecutive identical links,
+    // keep only the first and last.
     let is_same = |a: &RecordLink, b: &RecordLink| {
         (&a.customer, a.shared, a.removed) == (&b.customer, b.shared, b.removed)
     };
@@ -80,7 +84,8 @@ impl Records {
         self.bytes
     }
 
-    /// The links to the customers who had the record at `time` or, if nobody did, to its next holders.
+    /// The links to the customers who had the record at `time` or, if nobody did, to its next
+    /// holders.
     pub fn holders(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
         let mut holders = Vec::<RecordLink>::new();
@@ -161,8 +166,8 @@ impl Records {
         self.remove(workspace, &key).map(|record| record.key)
     }
 
-    /// Clears an erased customer's key from their links up to `until`. The anonymous links stay, so that later events about
-    /// those records are discarded instead of waiting for a customer.
+    /// Clears an erased customer's key from their links up to `until`. The anonymous links stay, so
+    /// that later events about those records are discarded instead of waiting for a customer.
     pub fn erase(&mut self, workspace: &str, id: RecordId, until: i64) {
         let prefix = customer_prefix(id);
         let found = self.by_customer.ascending(&prefix);

@@ -1,5 +1,5 @@
-//! Finds the stored hook events that concern a person. The search reads every event, so it blocks and must not run in the state
-//! machine.
+//! Finds the stored hook events that concern a person. The search reads every event, so it blocks
+//! and must not run in the state machine.
 
 use super::{HookData, covered_until};
 use crate::erasure::matcher::{Content, Match, Person};
@@ -19,8 +19,8 @@ pub struct Kept<'a> {
 }
 
 impl Kept<'_> {
-    /// How certainly the event is about `person`, if at all. If it is routed to another customer, a mention of the person is
-    /// only a possible match.
+    /// How certainly the event is about `person`, if at all. If it is routed to another customer, a
+    /// mention of the person is only a possible match.
     pub fn concerns(&self, person: &Person) -> Option<Match> {
         let found = person.find_in(&self.content);
         let mut recipients = self.recipients.iter().filter_map(|key| person.find_in(key));
@@ -71,8 +71,8 @@ impl HookData {
         })
     }
 
-    /// Returns the changes that delete the events that are certainly about erased people and, by erasure ID, the number of
-    /// uncertain matches that are kept.
+    /// Returns the changes that delete the events that are certainly about erased people and, by
+    /// erasure ID, the number of uncertain matches that are kept.
     pub fn plan_erasure(
         &self,
         erasures: &[Erasure],

@@ -1,7 +1,9 @@
-//! Remembers what `sojourn apply` last saved and who last changed each definition, so that it can report drift.
+//! Remembers what `sojourn apply` last saved and who last changed each definition, so that it can
+//! report drift.
 //!
-//! A record is named `KIND/NAME`, as in `client/cli/src/apply/fingerprints.rs`. Its text is the fingerprint, which only that
-//! command interprets. Only records with a fingerprint outlive their definition.
+//! A record is named `KIND/NAME`, as in `client/cli/src/apply/fingerprints.rs`. Its text is the
+//! fingerprint, which only that command interprets. Only records with a fingerprint outlive their
+//! definition.
 
 use super::CatalogState;
 use crate::catalog::workspaces::with_defaults;
@@ -94,7 +96,8 @@ impl CatalogState {
                 let new = c.workspace.clone().unwrap_or_default();
                 let old = self.workspaces.get(&new.name).cloned();
                 let old = old.unwrap_or_else(|| with_defaults(&new.name));
-                // Don't add settings to this list: replicas on different releases must record the same edits.
+                // Don't add settings to this list: replicas on different releases must record the
+                // same edits.
                 let keys = [
                     ("time_zone", old.time_zone != new.time_zone),
                     ("locale", old.locale != new.locale),

@@ -1,4 +1,5 @@
-//! Applies each kind of change to the catalog's state. Only the changes that decisions depend on advance its position.
+//! Applies each kind of change to the catalog's state. Only the changes that decisions depend on
+//! advance its position.
 
 use self::Position::{Advance, Keep};
 use super::CatalogState;
@@ -18,7 +19,8 @@ enum Position {
 }
 
 impl CatalogState {
-    /// Applies a change. If it conflicts with an earlier one, changes nothing and returns the reason.
+    /// Applies a change. If it conflicts with an earlier one, changes nothing and returns the
+    /// reason.
     pub(in crate::catalog) fn change(
         &mut self,
         index: u64,
@@ -38,7 +40,8 @@ impl CatalogState {
         self.entry_caps.expire(Time(at));
         let position = match change.change {
             Some(change) => self.dispatch(index, at, actor, change)?,
-            // Not reached for log entries: the replica panics on an unknown change before it gets here.
+            // Not reached for log entries: the replica panics on an unknown change before it gets
+            // here.
             None => Advance,
         };
         if matches!(position, Advance) {
@@ -174,8 +177,8 @@ impl CatalogState {
         if !self.sending.holds_timers() {
             self.cluster.decide(index, |entry| entry.change() != ChangeSinceBackup::Deleted);
         }
-        // A restore can raise the feature level without going through `raise_level`, so check for `Feature::Corrections` here
-        // too.
+        // A restore can raise the feature level without going through `raise_level`, so check for
+        // `Feature::Corrections` here too.
         self.adopt_corrections(index, at);
         if Feature::Audiences.is_available_at(self.cluster.level) {
             let position = index;
@@ -192,7 +195,8 @@ impl CatalogState {
     }
 
     fn raise_level(&mut self, index: u64, at: i64, level: u32) -> Position {
-        // Lower levels keep no list of backup locations, so start the list with the last backup's location.
+        // Lower levels keep no list of backup locations, so start the list with the last backup's
+        // location.
         if !Feature::Erasure.is_available_at(self.cluster.level)
             && Feature::Erasure.is_available_at(level)
             && let Some(backup) = &self.cluster.last_backup
@@ -262,8 +266,8 @@ impl CatalogState {
         Ok(if is_same { Keep } else { Advance })
     }
 
-    /// Sets the signal types that a dashboard needs recorded, unless the dashboard has been saved again or deleted since they
-    /// were computed.
+    /// Sets the signal types that a dashboard needs recorded, unless the dashboard has been saved
+    /// again or deleted since they were computed.
     fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> Position {
         let old = self.dashboards.get(&new.workspace, &new.journey);
         let Some(old) = old.filter(|old| old.revision == new.revision) else {

@@ -1,4 +1,5 @@
-//! The catalog's checkpoint: a format byte followed by the encoded catalog, written and read as a stream.
+//! The catalog's checkpoint: a format byte followed by the encoded catalog, written and read as a
+//! stream.
 
 use super::CatalogState;
 use crate::catalog::wire::Pieces;
@@ -61,12 +62,14 @@ impl Cut for CatalogCut {
     fn done(self: Box<Self>, _ok: bool) {}
 }
 
-/// Reads a checkpoint, or the history's copy of one. The decoder exists once the format byte has been read.
+/// Reads a checkpoint, or the history's copy of one. The decoder exists once the format byte has
+/// been read.
 #[derive(Default)]
 pub(super) struct CheckpointReader(Option<CatalogDecoder>);
 
 impl CheckpointReader {
-    /// Reads a chunk of a checkpoint. Each checkpoint holds the whole catalog, so its first chunk discards anything read earlier.
+    /// Reads a chunk of a checkpoint. Each checkpoint holds the whole catalog, so its first chunk
+    /// discards anything read earlier.
     pub fn push_chunk(&mut self, chunk: &[u8]) -> Result<(), String> {
         let (&marker, rest) = chunk.split_first().ok_or("a chunk of the catalog is empty")?;
         if marker == 0 {

@@ -1,5 +1,5 @@
-//! Records when an upgraded cluster switches from `Rules::Earlier` to `Rules::Current` for interpreting values in expressions,
-//! so that every node switches at the same catalog position.
+//! Records when an upgraded cluster switches from `Rules::Earlier` to `Rules::Current` for
+//! interpreting values in expressions, so that every node switches at the same catalog position.
 
 use super::CatalogState;
 use sojourn_journey::data::reading::Rules;
@@ -25,8 +25,8 @@ impl CatalogState {
         self.corrected.map_or(Rules::Earlier, |_| Rules::Current)
     }
 
-    /// The time from which a journey version's visits use the current rules. A version published after the upgrade always
-    /// uses them.
+    /// The time from which a journey version's visits use the current rules. A version published
+    /// after the upgrade always uses them.
     pub(in crate::catalog) fn corrected_from(
         &self,
         version: &stored::CatalogVersion,

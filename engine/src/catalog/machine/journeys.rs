@@ -71,8 +71,8 @@ impl CatalogState {
                 version.deleted = s.deleted;
             }
         } else if let Some(journey) = journey {
-            // Deleting a journey cancels its scheduled date-based entries. When it is restored, treat it as newly published, so
-            // that they are scheduled again from now.
+            // Deleting a journey cancels its scheduled date-based entries. When it is restored,
+            // treat it as newly published, so that they are scheduled again from now.
             let returns = journey.deleted && !s.deleted;
             if returns && Feature::Audiences.is_available_at(self.cluster.level) {
                 (journey.live_position, journey.live_at) = (index, at);

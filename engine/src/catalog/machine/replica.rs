@@ -13,8 +13,8 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// For every this many bytes of suppressions, pictures, erasures and hook data, checkpoints are spaced one base interval
-/// further apart.
+/// For every this many bytes of suppressions, pictures, erasures and hook data, checkpoints are
+/// spaced one base interval further apart.
 const BYTES_PER_INTERVAL: usize = 4 << 20;
 
 impl Machine for CatalogMachine {
@@ -52,7 +52,8 @@ impl Machine for CatalogMachine {
         Box::new(CatalogCut::new(self.state(), self.history.clone()))
     }
 
-    /// Spaces checkpoints further apart as the catalog grows, because rewriting it costs far more than replaying a few changes.
+    /// Spaces checkpoints further apart as the catalog grows, because rewriting it costs far more
+    /// than replaying a few changes.
     fn checkpoint_intervals(&self) -> u32 {
         let state = self.state.lock();
         let pictures: usize = state.pictures.all().map(|one| one.data.len()).sum();
@@ -63,7 +64,8 @@ impl Machine for CatalogMachine {
         u32::try_from(1 + bytes / BYTES_PER_INTERVAL).unwrap_or(u32::MAX)
     }
 
-    /// Every checkpoint holds the whole catalog, so keeping older checkpoints would only retain erased data.
+    /// Every checkpoint holds the whole catalog, so keeping older checkpoints would only retain
+    /// erased data.
     fn needs_full_cut(&self) -> bool {
         true
     }
@@ -97,7 +99,8 @@ impl Machine for CatalogMachine {
             return Ok(None);
         };
         self.set(reader.finish()?);
-        // A decoding error is ignored here, because the caller decodes the manifest too and rejects it.
+        // A decoding error is ignored here, because the caller decodes the manifest too and rejects
+        // it.
         let at = decode_cover(&manifest).ok().and_then(|cover| cover.at);
         *self.list_journal.lock() = ListJournal::starting_after(at.map_or(0, |at| at.index));
         Ok(Some(Rebuilt { manifest }))

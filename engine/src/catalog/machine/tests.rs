@@ -138,7 +138,8 @@ fn a_cut_is_restored_from_its_chunks_or_from_history() {
         let (expected, mut cut) = (machine.state(), machine.cut(at, true));
         machine.set(CatalogState::default());
         cut.before(b"manifest").unwrap();
-        // At feature level 8, the history store's copy must be a single value, because that is how the older release reads it.
+        // At feature level 8, the history store's copy must be a single value, because that is how
+        // the older release reads it.
         let whole = [vec![1], bytes].concat();
         assert_eq!(history.has_value(|v| v == whole).unwrap(), level == 8);
         machine.restore_begin();

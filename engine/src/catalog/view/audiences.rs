@@ -11,8 +11,8 @@ use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Builds each workspace's index. The view must already have its journeys. Unchanged audiences are reused from `old` instead of
-/// being parsed again.
+/// Builds each workspace's index. The view must already have its journeys. Unchanged audiences are
+/// reused from `old` instead of being parsed again.
 pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     for text in state.audiences.all() {
         view.workspaces.entry(text.workspace.clone()).or_default();
@@ -53,8 +53,8 @@ fn parse(text: &CatalogDraft, rules: Rules, old: &View) -> Option<Arc<Audience>>
     parsed.ok().map(Arc::new)
 }
 
-/// The audiences for which some journey listens for customers joining or leaving. Earlier versions count too, because
-/// executions may still be on them.
+/// The audiences for which some journey listens for customers joining or leaving. Earlier versions
+/// count too, because executions may still be on them.
 fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
     let is_in_use =
         |journey: &&Arc<JourneyView>| !journey.deleted || journey.is_unfinished_broadcast();

@@ -10,7 +10,8 @@ use sojourn_proto::stored::{CatalogBroadcast, CatalogJourney, CatalogVersion};
 use sojourn_proto::v1::{self, BroadcastState};
 use std::sync::Arc;
 
-/// Adds each broadcast's journey. Like a deleted journey, it is hidden from lists and is not indexed by signal type.
+/// Adds each broadcast's journey. Like a deleted journey, it is hidden from lists and is not
+/// indexed by signal type.
 pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     for broadcast in state.broadcasts.all() {
         let workspace = &broadcast.workspace;
@@ -20,7 +21,8 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
             old.workspace(workspace).filter(|w| w.formats == to.formats && old.rules == view.rules);
         let before = earlier.and_then(|w| w.journeys.get(&name));
         let record = earlier.and_then(|w| w.broadcasts.get(&broadcast.name));
-        // Reuse the compiled journey only if its text is unchanged, since rescheduling a broadcast can rewrite it.
+        // Reuse the compiled journey only if its text is unchanged, since rescheduling a broadcast
+        // can rewrite it.
         let before =
             before.filter(|_| record.is_some_and(|old| old.journey_text == broadcast.journey_text));
         let journey = match before.zip(record) {
@@ -68,8 +70,8 @@ fn generated(broadcast: &CatalogBroadcast) -> CatalogJourney {
     let state = match broadcast.state() {
         BroadcastState::Sending => v1::JourneyState::Active,
         BroadcastState::Paused => v1::JourneyState::Held,
-        // The broadcast has ended. Executions that are still waiting for their local send time run to completion, and the check
-        // before sending withdraws their email.
+        // The broadcast has ended. Executions that are still waiting for their local send time run
+        // to completion, and the check before sending withdraws their email.
         _ => v1::JourneyState::Draining,
     };
     let version = CatalogVersion {

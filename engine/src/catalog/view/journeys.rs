@@ -77,8 +77,8 @@ impl JourneyView {
     }
 }
 
-// Every start recompiles the published texts with this build's checks. Before you make a check stricter, read the note on
-// published versions in `journey/src/language/compile.rs`.
+// Every start recompiles the published texts with this build's checks. Before you make a check
+// stricter, read the note on published versions in `journey/src/language/compile.rs`.
 pub(super) fn compile(
     state: &CatalogState,
     workspace: &str,
@@ -86,7 +86,8 @@ pub(super) fn compile(
     (time_zone, locale): &(String, String),
     version: &stored::CatalogVersion,
 ) -> Result<Arc<Compiled>, String> {
-    // `Known` lists no endpoints or templates, because references to them were checked when the version was published.
+    // `Known` lists no endpoints or templates, because references to them were checked when the
+    // version was published.
     let known = Known {
         syntax: if version.liquid { Syntax::Liquid } else { Syntax::Placeholders },
         time_zone: time_zone.clone(),
@@ -118,7 +119,8 @@ pub(super) fn journey_view(
         let known = before.and_then(|b| b.versions.get(&v.version));
         let mut compiled = known.map_or_else(|| compile(v), |k| k.compiled.clone());
         if let Ok(compiled) = &mut compiled {
-            // Versions from before feature level 10 identify the counters of date entries by position.
+            // Versions from before feature level 10 identify the counters of date entries by
+            // position.
             let is_earlier = compiled.base.corrected_from != Some(Time(i64::MIN));
             counters.add(compiled, known.is_some() || is_earlier);
             if let Some(fresh) = Arc::get_mut(compiled) {

@@ -48,13 +48,15 @@ pub struct WorkspaceView {
     /// The time zone and locale that the journeys were compiled with.
     pub(super) formats: (String, String),
     pub(super) index: TypeIndex,
-    /// Signal types in the entry rules of open versions. Unlike `index`, this covers deleted journeys and broadcasts.
+    /// Signal types in the entry rules of open versions. Unlike `index`, this covers deleted
+    /// journeys and broadcasts.
     entry_types: HashSet<String>,
     /// The journeys that are not [plain](Catalog::is_plain).
     special: HashSet<String>,
     /// Signal types that a rule of a live version names.
     types: HashSet<String>,
-    /// The types and filters that any version watches. Executions may still be on an earlier version.
+    /// The types and filters that any version watches. Executions may still be on an earlier
+    /// version.
     pub watchers: Arc<Watchers>,
     /// Signal types that saved dashboards count.
     pub(super) charted: HashSet<String>,
@@ -77,15 +79,17 @@ impl WorkspaceView {
         &self.unreadable
     }
 
-    /// Finds a journey that this build cannot compile, and that may need a signal of type `kind`. If another journey has
-    /// `matched` the signal, only journeys whose text mentions the type count.
+    /// Finds a journey that this build cannot compile, and that may need a signal of type `kind`.
+    /// If another journey has `matched` the signal, only journeys whose text mentions the type
+    /// count.
     pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
             |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
         self.unreadable.iter().find(|journey| !matched || mentions(journey))
     }
 
-    /// Whether signals of this type are kept for reports: an active path definition or a split's metric names them.
+    /// Whether signals of this type are kept for reports: an active path definition or a split's
+    /// metric names them.
     pub fn is_touchpoint(&self, kind: &str) -> bool {
         self.index.measured.contains(kind) || self.paths.iter().any(|paths| paths.names(kind))
     }
@@ -95,7 +99,8 @@ impl WorkspaceView {
         self.names(kind) || self.is_touchpoint(kind) || self.charted.contains(kind)
     }
 
-    /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact of its object.
+    /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact
+    /// of its object.
     pub fn names(&self, kind: &str) -> bool {
         self.types.contains(kind) || self.watchers.watches(kind) || self.index.asks_for(kind)
     }

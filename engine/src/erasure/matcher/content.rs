@@ -1,4 +1,5 @@
-//! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and free text.
+//! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and
+//! free text.
 
 use super::{Match, NOTABLE_BYTES, Term, is_unique, spellings};
 use crate::catalog::address::normalize;
@@ -57,7 +58,8 @@ impl Content {
         self.add_encoded(["", ""], text, ENCODINGS);
     }
 
-    /// Reads a text, decoding up to `levels` of nested JSON or forms. `names` holds the enclosing object's name and the field's.
+    /// Reads a text, decoding up to `levels` of nested JSON or forms. `names` holds the enclosing
+    /// object's name and the field's.
     fn add_encoded(&mut self, names: [&str; 2], text: &str, levels: usize) {
         let text = text.trim();
         if levels > 0
@@ -210,7 +212,8 @@ fn emails(text: &str) -> impl Iterator<Item = String> {
         })
 }
 
-/// The long numbers in a text, read as phone numbers. Two numbers may be adjacent, so every space is tried as a possible end.
+/// The long numbers in a text, read as phone numbers. Two numbers may be adjacent, so every space
+/// is tried as a possible end.
 fn numbers(text: &str) -> Vec<String> {
     let text = text.replace('+', ",+");
     let runs = text.split(|c: char| !c.is_numeric() && !" \u{a0}+-.()".contains(c));

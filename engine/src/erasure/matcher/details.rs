@@ -39,7 +39,8 @@ impl Details {
         details
     }
 
-    /// A kind of detail in which two records disagree. `Bo` agrees with `Bo Lee`, but `Cy Lee` does not.
+    /// A kind of detail in which two records disagree. `Bo` agrees with `Bo Lee`, but `Cy Lee` does
+    /// not.
     pub fn difference(&self, other: &Details) -> Option<&str> {
         self.0.iter().find_map(|(kind, own)| {
             let theirs = other.0.get(kind)?;

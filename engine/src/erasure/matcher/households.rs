@@ -43,7 +43,8 @@ impl Member<'_> {
             return Some("linking keeps the records apart".to_owned());
         }
         let differs = |one: &&Identifier| {
-            // Two different values are no conflict if a manual merge has given both to one customer.
+            // Two different values are no conflict if a manual merge has given both to one
+            // customer.
             let is_merged = |two: &Identifier| {
                 all.iter()
                     .map(|member| &member.identity.stronger)
@@ -68,8 +69,8 @@ impl Member<'_> {
         }
         let others = || all.iter().filter(|other| other.key != self.key);
         others().find_map(|other| self.conflict(other, all)).or_else(|| {
-            // Two keys with the same name mean two people if that name identifies a person, like a member ID but unlike
-            // an order ID.
+            // Two keys with the same name mean two people if that name identifies a person, like a
+            // member ID but unlike an order ID.
             let name = &self.key.name;
             (has_lost_one || (self.is_person() && others().any(|other| other.key.name == *name)))
                 .then(|| "separate customers share it".to_owned())

@@ -269,8 +269,8 @@ impl<'a> Wanted<'a> {
         Ok(found)
     }
 
-    /// Searches the data of a record's signals for the address. It may be the customer's own, unless they have a different
-    /// address.
+    /// Searches the data of a record's signals for the address. It may be the customer's own,
+    /// unless they have a different address.
     fn judge_signals(
         &self,
         replica: &impl Replica,

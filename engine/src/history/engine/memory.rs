@@ -11,8 +11,8 @@ pub(crate) type Change = (Arc<str>, UserKey, Option<UserValue>);
 type Table = BTreeMap<UserKey, UserValue>;
 pub(crate) type Tables = BTreeMap<Arc<str>, Arc<Table>>;
 
-/// A simulated disk. A crash loses any number of the latest unsynced batches. As in fjall's journal, batches are atomic and
-/// keep their order.
+/// A simulated disk. A crash loses any number of the latest unsynced batches. As in fjall's
+/// journal, batches are atomic and keep their order.
 #[derive(Default)]
 pub struct Memory {
     inner: Mutex<Inner>,

@@ -1,9 +1,11 @@
-//! Removes the old versions of rows in given key ranges, by rewriting only the tables that hold some.
+//! Removes the old versions of rows in given key ranges, by rewriting only the tables that hold
+//! some.
 //!
-//! fjall has no range compaction, and a custom strategy cannot name the types that it would need. Its leveled strategy,
-//! however, merges a table with only those below it that it overlaps. To rewrite one table, this module therefore frees the
-//! level above it, puts copies of the affected rows' newest versions there, and has that level merged down. Moving a level
-//! changes only the manifest, and every intermediate state is a valid tree, so a crash loses nothing.
+//! fjall has no range compaction, and a custom strategy cannot name the types that it would need.
+//! Its leveled strategy, however, merges a table with only those below it that it overlaps. To
+//! rewrite one table, this module therefore frees the level above it, puts copies of the affected
+//! rows' newest versions there, and has that level merged down. Moving a level changes only the
+//! manifest, and every intermediate state is a valid tree, so a crash loses nothing.
 
 use super::{DOING, Scrub};
 use fjall::{AbstractTree as _, Keyspace};
@@ -40,7 +42,8 @@ pub(super) struct Ranges<'a> {
 }
 
 impl Ranges<'_> {
-    /// Adds the range of every row, even a deleted one, whose value `matches`. This reads the whole keyspace.
+    /// Adds the range of every row, even a deleted one, whose value `matches`. This reads the whole
+    /// keyspace.
     pub(super) fn add_where(&mut self, matches: &dyn Fn(&[u8]) -> bool) -> Result<(), String> {
         let tables = self.tables();
         let faults = &self.scrub.store.faults;
@@ -86,7 +89,8 @@ impl Ranges<'_> {
         version.iter_tables().cloned().collect()
     }
 
-    /// For each row in the ranges that has an outdated value in table `id`, the row's newest version. Sorted by key.
+    /// For each row in the ranges that has an outdated value in table `id`, the row's newest
+    /// version. Sorted by key.
     fn replacements(&self, tables: &[Table], id: u64) -> Result<Vec<InternalValue>, String> {
         let Some(table) = tables.iter().find(|table| table.id() == id) else {
             return Ok(Vec::new());
@@ -133,7 +137,8 @@ impl Ranges<'_> {
             Some(level) => level,
         };
         self.scrub.require_room(TABLE_BYTES)?;
-        // New tables enter through level 0, so first move its existing tables to a free level above the others.
+        // New tables enter through level 0, so first move its existing tables to a free level above
+        // the others.
         let parked = (self.bytes(0) > 0).then(|| top - 2);
         parked.map_or(Ok(()), |parked| self.shift(0, parked))?;
         (top..level).try_for_each(|upper| self.shift(upper, upper - 1))?;
@@ -159,8 +164,8 @@ impl Ranges<'_> {
         self.close_gaps().map(drop)
     }
 
-    /// Frees one level above the occupied lower levels, or two if level 0 has tables. Returns the highest occupied level
-    /// below level 0.
+    /// Frees one level above the occupied lower levels, or two if level 0 has tables. Returns the
+    /// highest occupied level below level 0.
     fn make_room(&self) -> Result<u8, String> {
         // Merge away any extra levels that an interrupted scrub left. Tombstones would otherwise
         // have to pass through them all before freeing any space.

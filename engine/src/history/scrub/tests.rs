@@ -35,7 +35,8 @@ fn files_with_secrets(space: &Keyspace) -> TestResult<BTreeSet<PathBuf>> {
     Ok(files(&space.path().join("tables"), has_secret)?)
 }
 
-/// Fills the given levels from the bottom up, then deletes or overwrites every secret. Returns the remaining rows.
+/// Fills the given levels from the bottom up, then deletes or overwrites every secret. Returns the
+/// remaining rows.
 fn fill(
     scrub: &Scrub<'_>,
     space: &Keyspace,

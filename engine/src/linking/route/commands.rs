@@ -94,8 +94,8 @@ impl Router<'_> {
         Ok(self.resolve(into).await?.customer.key.clone())
     }
 
-    /// Makes an identifier a customer again. Returns the key of the customer that it left, or its own if the command
-    /// had already been completed.
+    /// Makes an identifier a customer again. Returns the key of the customer that it left, or its
+    /// own if the command had already been completed.
     ///
     /// # Errors
     /// The identifier is a customer's key, or the deadline passed.

@@ -1,7 +1,7 @@
 //! Brings a shard's records up to date after a workspace's audiences or date entries have changed.
 //!
-//! The sweep reads every record, and asks for a decision only where something changes. It commits its cursor, so that a new
-//! owner continues where it stopped.
+//! The sweep reads every record, and asks for a decision only where something changes. It commits
+//! its cursor, so that a new owner continues where it stopped.
 
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
@@ -44,7 +44,8 @@ pub(super) async fn run(shard: &Shard) {
     }
 }
 
-/// The workspaces with an unfinished sweep, and the hash at which a single pass must start to cover them all.
+/// The workspaces with an unfinished sweep, and the hash at which a single pass must start to cover
+/// them all.
 fn wanted(context: &ShardContext) -> (Wanted, u64) {
     let view = context.view();
     let state = context.state.lock();
@@ -66,7 +67,8 @@ fn wanted(context: &ShardContext) -> (Wanted, u64) {
 /// Sweeps to the end of the shard, or until the definitions change again.
 async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), String> {
     let context = &shard.context;
-    // Wait for the decisions made with the earlier definitions, which could otherwise change a record behind the cursor.
+    // Wait for the decisions made with the earlier definitions, which could otherwise change a
+    // record behind the cursor.
     shard.customers.finish_decisions().await;
     commit(shard, &wanted, Some(from)).await?;
     let mut next = Some(from);

@@ -15,7 +15,8 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::EventKind;
 use sojourn_proto::stored::cause::Cause;
 
-/// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning customer.
+/// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning
+/// customer.
 const USUAL_BYTES: usize = 336;
 /// Most parts fit in this many bytes.
 const PART_BYTES: usize = 48;

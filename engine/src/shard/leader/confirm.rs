@@ -1,7 +1,8 @@
-//! Confirms leadership for responses that have no log entry, such as an unknown customer's unmatched signal, a rejected
-//! command or a missing execution. Such a response could be stale if another node had become the owner, so it is sent
-//! only after a majority has confirmed that this node is still the leader. Concurrent responses share one confirmation,
-//! and a sole voter confirms itself.
+//! Confirms leadership for responses that have no log entry, such as an unknown customer's
+//! unmatched signal, a rejected command or a missing execution. Such a response could be stale if
+//! another node had become the owner, so it is sent only after a majority has confirmed that this
+//! node is still the leader. Concurrent responses share one confirmation, and a sole voter confirms
+//! itself.
 
 use crate::limits;
 use crate::request::{Reply, Request};
@@ -12,10 +13,12 @@ use tokio::time::Instant;
 /// The maximum number of replies per confirmation.
 const AT_ONCE: usize = 1_024;
 
-/// Queues replies for confirmation. If the leadership ends, their requests are rerouted, since nothing was proposed.
+/// Queues replies for confirmation. If the leadership ends, their requests are rerouted, since
+/// nothing was proposed.
 pub type Confirm = mpsc::UnboundedSender<(Request, Reply)>;
 
-/// Confirms replies for the leadership of this term and node, until the channel closes or the node loses the shard.
+/// Confirms replies for the leadership of this term and node, until the channel closes or the node
+/// loses the shard.
 pub async fn run(
     group: Group,
     leader: (u64, u64),

@@ -1,4 +1,5 @@
-//! The context of a shard's decisions: its state, its history, the catalog and the rest of the cluster.
+//! The context of a shard's decisions: its state, its history, the catalog and the rest of the
+//! cluster.
 
 use crate::batch::listings::Listings;
 use crate::catalog::View;
@@ -57,7 +58,8 @@ pub trait Remote: Send + Sync {
         false
     }
 
-    /// Puts an erased customer's opt-out on the suppression list, as hashes. Returns `false` if no address is known.
+    /// Puts an erased customer's opt-out on the suppression list, as hashes. Returns `false` if no
+    /// address is known.
     fn opt_out_erased<'a>(
         &'a self,
         _customer: &'a CustomerKey,
@@ -180,7 +182,8 @@ impl ShardContext {
         self.level.get()
     }
 
-    /// Whether the cluster may use a feature. Until then, nothing that depends on it may be decided.
+    /// Whether the cluster may use a feature. Until then, nothing that depends on it may be
+    /// decided.
     pub fn has(&self, feature: Feature) -> bool {
         self.level.has(feature)
     }
@@ -201,7 +204,8 @@ impl ShardContext {
         self.decides_with.subscribe()
     }
 
-    /// Counts a signal that concerned no execution, and adds it to the sample without any large data.
+    /// Counts a signal that concerned no execution, and adds it to the sample without any large
+    /// data.
     pub fn no_match(&self, workspace: &str, sent: &v1::Signal, at: Time, is_recorded: bool) {
         self.no_match.fetch_add(1, Ordering::Relaxed);
         let mut kept = sent.clone();

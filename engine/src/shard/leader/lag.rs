@@ -1,5 +1,5 @@
-//! How far a shard's owner is behind with timers and actions. The scheduler publishes points in time rather than ages,
-//! so the ages keep growing if the scheduler is stuck.
+//! How far a shard's owner is behind with timers and actions. The scheduler publishes points in
+//! time rather than ages, so the ages keep growing if the scheduler is stuck.
 
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::language::action_kind::ActionKind;

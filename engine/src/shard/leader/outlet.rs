@@ -77,7 +77,8 @@ impl Outlet {
         state.results.remove(action);
     }
 
-    /// Keeps a result until its attempt is finished here, or until it has been delivered to the next owner.
+    /// Keeps a result until its attempt is finished here, or until it has been delivered to the
+    /// next owner.
     pub(crate) fn keep(&self, action: ActionId, known: KnownResult) {
         self.state.lock().results.insert(action, known);
     }

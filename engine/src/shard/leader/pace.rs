@@ -1,14 +1,15 @@
 //! Adapts a shard's in-flight limit to the rate at which its group can commit.
 //!
-//! A slow entry means that the disk, network or CPU is saturated, so admitting more would only add latency. Like TCP,
-//! the limit uses additive increase and multiplicative decrease.
+//! A slow entry means that the disk, network or CPU is saturated, so admitting more would only add
+//! latency. Like TCP, the limit uses additive increase and multiplicative decrease.
 
 use crate::limits::IN_FLIGHT_SHARD;
 use crate::request::InFlight;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An entry counts as slow after this long. A good disk syncs in under a millisecond, and a bad one in tens of milliseconds.
+/// An entry counts as slow after this long. A good disk syncs in under a millisecond, and a bad one
+/// in tens of milliseconds.
 const SLOW: Duration = Duration::from_millis(250);
 /// The lowest limit, however slow the group is.
 const LEAST: usize = 64;

@@ -26,8 +26,8 @@ struct Waiter {
     followers: Vec<Request>,
     /// Dropping these wakes the customers that cannot decide until the outcome is known.
     watched: Vec<oneshot::Sender<()>>,
-    /// Requests that changed nothing, but whose replies depend on this decision. They are answered once it is applied and
-    /// the leadership is confirmed.
+    /// Requests that changed nothing, but whose replies depend on this decision. They are answered
+    /// once it is applied and the leadership is confirmed.
     after: Vec<(Request, Reply, Confirm)>,
     /// Whether the decision has been submitted to the log.
     proposed: bool,
@@ -127,7 +127,8 @@ impl Pending {
         self.waiters.lock().insert(id, id_hash, waiter);
     }
 
-    /// Attaches a duplicate to the original request in flight. Returns the request if there is no original.
+    /// Attaches a duplicate to the original request in flight. Returns the request if there is no
+    /// original.
     pub fn follow(&self, id_hash: u128, mut request: Request) -> Result<(), Request> {
         let Waiters { by_id, by_hash } = &mut *self.waiters.lock();
         let mut decisions = by_hash.get(&request.customer.hash).into_iter().flatten();
@@ -147,7 +148,8 @@ impl Pending {
         Some(self.waiters.lock().by_hash.get(&hash)?.last()?.0)
     }
 
-    /// Resolves once a decision's outcome is known or no longer awaited. Returns `None` if the decision is not pending.
+    /// Resolves once a decision's outcome is known or no longer awaited. Returns `None` if the
+    /// decision is not pending.
     pub fn fate_of(&self, id: DecisionId) -> Option<oneshot::Receiver<()>> {
         let mut waiters = self.waiters.lock();
         let waiter = waiters.by_id.get_mut(&id)?;
@@ -184,7 +186,8 @@ impl Pending {
         same.then_some(mine)
     }
 
-    /// Answers everything that waits for a decision, which was applied or ignored. `record` is its encoding.
+    /// Answers everything that waits for a decision, which was applied or ignored. `record` is its
+    /// encoding.
     pub fn resolve(&self, shard: u16, decision: Arc<Decision>, record: &[u8], verdict: Verdict) {
         let Some(waiter) = self.waiters.lock().remove(decision.id) else {
             return;
@@ -224,7 +227,8 @@ impl Pending {
         }
     }
 
-    /// Handles the installation of a snapshot, which may contain pending decisions that this replica will never see applied.
+    /// Handles the installation of a snapshot, which may contain pending decisions that this
+    /// replica will never see applied.
     pub fn overtaken(&self) {
         self.entries.lock().clear();
         let waiters = self.waiters.lock();
@@ -244,13 +248,14 @@ impl Pending {
         }
     }
 
-    /// Resolves the pending decisions when a leadership ends. Decisions that were never proposed are known not to apply. The
-    /// others are answered once they are applied or known to be lost, or as unknown at the deadline.
+    /// Resolves the pending decisions when a leadership ends. Decisions that were never proposed
+    /// are known not to apply. The others are answered once they are applied or known to be lost,
+    /// or as unknown at the deadline.
     ///
-    /// A decision is lost once a later leader's entry is applied here, because no entry of an earlier leader can follow that
-    /// one. If its node regains leadership and only then appends it, every replica ignores it, because the entry's leader is
-    /// not the one that decided it. A snapshot proves nothing, since it may contain the decision; see
-    /// [`Pending::overtaken`].
+    /// A decision is lost once a later leader's entry is applied here, because no entry of an
+    /// earlier leader can follow that one. If its node regains leadership and only then appends it,
+    /// every replica ignores it, because the entry's leader is not the one that decided it. A
+    /// snapshot proves nothing, since it may contain the decision; see [`Pending::overtaken`].
     pub fn abandon(self: &Arc<Self>, mut applied: watch::Receiver<Option<Position>>) {
         let mut waiters = self.waiters.lock();
         let (mut proposed, mut waiting): (Vec<DecisionId>, Vec<DecisionId>) =
@@ -294,7 +299,8 @@ impl Pending {
         self.waiters.lock().by_id.contains_key(&id)
     }
 
-    /// Reports that these decisions will never be applied, so their requests can be retried elsewhere.
+    /// Reports that these decisions will never be applied, so their requests can be retried
+    /// elsewhere.
     pub fn not_owner(&self, ids: &[DecisionId]) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
@@ -304,7 +310,8 @@ impl Pending {
         }
     }
 
-    /// Reports an unknown outcome for decisions that have passed their deadline, and stops tracking them.
+    /// Reports an unknown outcome for decisions that have passed their deadline, and stops tracking
+    /// them.
     fn unknown(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
@@ -314,8 +321,8 @@ impl Pending {
         }
     }
 
-    /// Reports an unknown outcome, but keeps tracking the decisions. They may still be applied, so their customers' next
-    /// inputs wait until then, or until the leadership ends.
+    /// Reports an unknown outcome, but keeps tracking the decisions. They may still be applied, so
+    /// their customers' next inputs wait until then, or until the leadership ends.
     pub(in crate::shard) fn late(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let mut waiters = self.waiters.lock();

@@ -46,8 +46,8 @@ pub struct Proposal {
     pub audit: Option<Box<v1::AuditRow>>,
 }
 
-/// Briefly collects more decisions while some requests in flight are undecided, because an entry costs about the same
-/// however many it has. A lone decision is not delayed.
+/// Briefly collects more decisions while some requests in flight are undecided, because an entry
+/// costs about the same however many it has. A lone decision is not delayed.
 async fn gather(
     gathered: &mut Vec<Proposal>,
     proposals: &mut mpsc::UnboundedReceiver<Proposal>,
@@ -66,8 +66,8 @@ async fn gather(
     }
 }
 
-/// Proposes decisions until the channel closes or this node loses the shard. `stale` receives the customers whose pending
-/// state must be discarded.
+/// Proposes decisions until the channel closes or this node loses the shard. `stale` receives the
+/// customers whose pending state must be discarded.
 pub async fn run(
     group: Group,
     pending: Arc<Pending>,
@@ -123,7 +123,8 @@ pub async fn run(
         next_at = begun + took + commit_delay(ids.len(), took);
         let Err(error) = outcome else { continue };
         for decided in hashes {
-            // A failed send is harmless: if the owner's loop has ended, there is no pending state left to discard.
+            // A failed send is harmless: if the owner's loop has ended, there is no pending state
+            // left to discard.
             let _ = stale.send(decided);
         }
         match error {

@@ -9,7 +9,8 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
 use std::time::Duration;
 
-/// How long to wait for decisions that were made below level 8 to be applied, and before repeating a failed proposal.
+/// How long to wait for decisions that were made below level 8 to be applied, and before repeating
+/// a failed proposal.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Proposes the owner's counts and then waits forever, until the end of the leadership cancels it.

@@ -1,7 +1,8 @@
 //! Counts a shard's stalled executions and unfinished actions, for alerts.
 //!
-//! The census is derived from the state and is neither replicated nor stored. The first [`take`] scans the customers, and
-//! apply then keeps the counts current, so later calls cost nothing per customer.
+//! The census is derived from the state and is neither replicated nor stored. The first [`take`]
+//! scans the customers, and apply then keeps the counts current, so later calls cost nothing per
+//! customer.
 
 use crate::convert::Unreadable;
 use crate::shard::customer::{Bucket, Slot, messages};
@@ -17,7 +18,8 @@ use std::collections::btree_map::Entry;
 use std::ops::Bound;
 use std::time::Instant;
 
-/// The number of failed attempts after which an action that is still being retried counts as failing.
+/// The number of failed attempts after which an action that is still being retried counts as
+/// failing.
 const FAILED_ATTEMPTS: u32 = 3;
 /// Buckets scanned under one lock.
 const SCAN: usize = 128;
@@ -66,7 +68,8 @@ pub struct Census {
 }
 
 impl Census {
-    /// Whether the counts include the customers with this hash, so that changes to them must be reported.
+    /// Whether the counts include the customers with this hash, so that changes to them must be
+    /// reported.
     pub(crate) fn covers(&self, hash: u64) -> bool {
         Some(hash) <= self.scanned
     }
@@ -105,7 +108,8 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
             }
             for failed in &execution.failed {
                 match Target::of(&failed.action) {
-                    // Ignore emails that failed after few attempts. These are bounces, which occur in every mailing.
+                    // Ignore emails that failed after few attempts. These are bounces, which occur
+                    // in every mailing.
                     Target::Relay if failed.attempts < FAILED_ATTEMPTS => {}
                     target => add(Finding::Failing(target)),
                 }
@@ -122,7 +126,8 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
     found
 }
 
-/// Returns the counts, or `None` if the scan has not finished by `until`. The next call continues it.
+/// Returns the counts, or `None` if the scan has not finished by `until`. The next call continues
+/// it.
 ///
 /// # Errors
 /// A customer cannot be read.

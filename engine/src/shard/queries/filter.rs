@@ -15,13 +15,15 @@ const WHERE_COST: u64 = 10_000;
 /// A validated filter.
 #[derive(Debug)]
 pub struct Criteria {
-    /// The filter as it was sent. Where another field holds a parsed form of a criterion, use that instead.
+    /// The filter as it was sent. Where another field holds a parsed form of a criterion, use that
+    /// instead.
     pub wire: v1::ExecutionFilter,
     /// The selected statuses; empty for all.
     pub statuses: Vec<Status>,
     /// The selected customers; empty for all.
     pub customers: Vec<Identifier>,
-    /// The keys under which the selected customers' executions may be stored. Other customers may have used the same identifiers.
+    /// The keys under which the selected customers' executions may be stored. Other customers may
+    /// have used the same identifiers.
     pub keys: Vec<Identifier>,
     /// The parsed `where`.
     pub condition: Option<Expression>,
@@ -64,7 +66,8 @@ pub struct Times {
     pub started: i64,
     /// The event time of the signal that led to the current stage.
     pub entered: i64,
-    // The optional times use `NEVER` instead of `Option`, which would make an index's millions of entries 50% larger.
+    // The optional times use `NEVER` instead of `Option`, which would make an index's millions of
+    // entries 50% larger.
     ended: i64,
     exited: i64,
     due: i64,
@@ -83,7 +86,8 @@ impl Times {
         }
     }
 
-    /// When the execution ended, either by the event time of the signal that ended it or as recorded.
+    /// When the execution ended, either by the event time of the signal that ended it or as
+    /// recorded.
     pub fn ended_by(&self, event_time: bool) -> Option<i64> {
         self.ended().map(|recorded| if event_time { self.exited } else { recorded })
     }
@@ -149,7 +153,8 @@ impl Criteria {
         !self.wire.visited.is_empty() || !self.wire.moved.is_empty()
     }
 
-    /// Whether an execution that went through these stages, in this order, meets `visited` and `moved`.
+    /// Whether an execution that went through these stages, in this order, meets `visited` and
+    /// `moved`.
     pub fn went(&self, stages: &[String]) -> bool {
         let visited = &self.wire.visited;
         let moved = &self.wire.moved;
@@ -170,7 +175,8 @@ impl Criteria {
             || self.keys.contains(&e.customer)
     }
 
-    /// Whether the customer is selected and the `where` condition holds. A condition that cannot be evaluated counts as false.
+    /// Whether the customer is selected and the `where` condition holds. A condition that cannot be
+    /// evaluated counts as false.
     pub fn customer(
         &self,
         customer: &Customer,

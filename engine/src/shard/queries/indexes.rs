@@ -5,6 +5,7 @@ use std::any::Any;
 
 /// Implemented by a replica's in-memory indexes, to be told when a customer changes.
 pub trait Observer: Any + Send + Sync {
-    /// Notes a decision about a customer. This runs under the shard's lock, so it must not wait for a query.
+    /// Notes a decision about a customer. This runs under the shard's lock, so it must not wait for
+    /// a query.
     fn changed(&self, hash: u64, is_erased: bool);
 }

@@ -1,5 +1,6 @@
-//! Records which customers change, so that a report reads only those again. A workspace has a journal only
-//! while it is being queried. Journals are not replicated, and no decision depends on them.
+//! Records which customers change, so that a report reads only those again. A workspace has a
+//! journal only while it is being queried. Journals are not replicated, and no decision depends on
+//! them.
 
 use crate::limits::{JOURNAL_CHANGES, JOURNAL_IDLE};
 use std::collections::{BTreeMap, VecDeque};

@@ -1,5 +1,5 @@
-//! Reads committed customers, executions, records and original receipts. Evicted customers and ended executions come
-//! from history.
+//! Reads committed customers, executions, records and original receipts. Evicted customers and
+//! ended executions come from history.
 
 use crate::convert::signal::signal_from_stored;
 use crate::convert::state::execution_from;
@@ -50,8 +50,8 @@ pub enum ReadError {
         "a customer's history from before a merge is on a shard that is unavailable; try again"
     )]
     Elsewhere,
-    /// This replica's history and state are at different positions, because it is receiving a snapshot or still catching up.
-    /// No data is lost.
+    /// This replica's history and state are at different positions, because it is receiving a
+    /// snapshot or still catching up. No data is lost.
     #[error(
         "this replica of shard {shard} is behind: it has applied the log up to entry {applied}, its history is at {history}; try again"
     )]
@@ -172,7 +172,8 @@ pub fn first_answer(
     if bucket(replica, customer)?.0.first().is_some_and(|known| index < known.complete_from()) {
         return Ok(None);
     }
-    // This is certainly a duplicate, but its result is lost. Failing is safer than processing it twice.
+    // This is certainly a duplicate, but its result is lost. Failing is safer than processing it
+    // twice.
     Err(lost(replica, ReadError::Missing { index }))
 }
 
@@ -182,7 +183,8 @@ pub fn decisions_at(
     customer: u64,
     index: u64,
 ) -> Result<Vec<Decision>, ReadError> {
-    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but
+    // never hide one.
     let mut records = {
         let state = replica.state().lock();
         if index < state.waiting.erased_before(customer) {
@@ -220,7 +222,8 @@ pub fn records_while(
     from: u64,
     mut f: impl FnMut(Record) -> Result<bool, ReadError>,
 ) -> Result<(), ReadError> {
-    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but
+    // never hide one.
     let (applied, from, waiting, trim) = {
         let state = replica.state().lock();
         let from = from.max(state.waiting.erased_before(customer));
@@ -279,7 +282,8 @@ pub fn ended(
     to: RunKey,
     at_most: usize,
 ) -> Result<Vec<Ended>, ReadError> {
-    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but
+    // never hide one.
     let (applied, deleted, waiting) = {
         let state = replica.state().lock();
         let waiting = &state.waiting;

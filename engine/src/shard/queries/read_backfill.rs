@@ -14,7 +14,8 @@ use sojourn_journey::executions::migration::Backfill;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 
-/// Adds the decisions that are recorded under the customer's own key. This blocks while it reads from disk.
+/// Adds the decisions that are recorded under the customer's own key. This blocks while it reads
+/// from disk.
 ///
 /// # Errors
 /// A record cannot be read.

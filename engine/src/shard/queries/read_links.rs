@@ -31,8 +31,9 @@ pub fn is_own_key(
     })
 }
 
-/// Visits a workspace's customers in hash order, starting after the hash `after`. Returns the hash to continue after if
-/// `visit` stopped the scan or `is_late` returned true. This blocks while it reads from disk.
+/// Visits a workspace's customers in hash order, starting after the hash `after`. Returns the hash
+/// to continue after if `visit` stopped the scan or `is_late` returned true. This blocks while it
+/// reads from disk.
 ///
 /// # Errors
 /// A customer cannot be read.

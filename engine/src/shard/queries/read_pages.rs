@@ -1,8 +1,8 @@
 //! Reads a shard's customers in pages while signals continue to arrive.
 //!
-//! A reader walks the customers in hash order, a batch at a time, and also rereads those that the journal lists as
-//! changed. Once both are exhausted in the same batch, its copy is exact at that log position. It can later continue
-//! from its cursor, and then reads only the changes.
+//! A reader walks the customers in hash order, a batch at a time, and also rereads those that the
+//! journal lists as changed. Once both are exhausted in the same batch, its copy is exact at that
+//! log position. It can later continue from its cursor, and then reads only the changes.
 
 use crate::expiry::Trim;
 use crate::history::Record;
@@ -48,8 +48,8 @@ pub(crate) struct Pass<'a> {
     applied: u64,
     /// The names of the signal types in traces, numbered from 1.
     pub types: &'a [String],
-    /// The history scan. It starts after the batch was taken, so a checkpoint in between can only repeat a record, never
-    /// hide one.
+    /// The history scan. It starts after the batch was taken, so a checkpoint in between can only
+    /// repeat a record, never hide one.
     history: Scan<'a>,
 }
 
@@ -102,8 +102,8 @@ impl Taken {
     }
 }
 
-/// Reads one page, which ends when it is full or at `until`. Without `until`, reads all customers. `read` returns the
-/// record of a hash and its size.
+/// Reads one page, which ends when it is full or at `until`. Without `until`, reads all customers.
+/// `read` returns the record of a hash and its size.
 pub(crate) fn page<T>(
     replica: &impl Replica,
     request: &v1::TracesRequest,
@@ -168,7 +168,8 @@ pub(crate) fn page<T>(
     Ok(Page { records, header })
 }
 
-/// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup for each.
+/// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup
+/// for each.
 fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
     // Skip the changed customers at the start of the batch, whose hashes are not consecutive.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
@@ -239,7 +240,8 @@ fn take_batch(
         }));
         cursor.next = unread.next().map(|(hash, _)| *hash);
     }
-    // Types are only ever appended, but a restarted scan may be reading another replica's state, so reload them.
+    // Types are only ever appended, but a restarted scan may be reading another replica's state, so
+    // reload them.
     if restarted {
         types.clear();
     }

@@ -43,7 +43,8 @@ struct StagePath {
 /// a merge are in other records' histories.
 #[derive(Default)]
 pub(in crate::shard) struct StagesHere {
-    /// The stages that the execution entered, in order. If it ended outside an end stage, the last item says how.
+    /// The stages that the execution entered, in order. If it ended outside an end stage, the last
+    /// item says how.
     pub stages: Vec<String>,
     /// The number and stage of the visit during which a merge moved the execution to this record.
     /// Set once the execution has left that stage.
@@ -211,7 +212,8 @@ fn take(
     }
 }
 
-/// Names an event within a stage, if reports show it. The parentheses keep it apart from stage names.
+/// Names an event within a stage, if reports show it. The parentheses keep it apart from stage
+/// names.
 pub(crate) fn detail(what: &What) -> Option<&'static str> {
     use v1::event::action_outcome::Outcome;
     Some(match what {

@@ -23,11 +23,13 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
-/// Stands for visits whose history was erased or has expired. The parentheses keep it apart from stage names.
+/// Stands for visits whose history was erased or has expired. The parentheses keep it apart from
+/// stage names.
 const GAP: &str = "(unknown)";
 /// The page size for reading another record's timeline.
 const PAGE: u32 = 500;
-/// The timeout for reading another record. It is short, because a request or a customer's next signal waits meanwhile.
+/// The timeout for reading another record. It is short, because a request or a customer's next
+/// signal waits meanwhile.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The size at which a shard's cache is cleared, which is about half a million executions.
 const CACHE_BYTES: usize = 16 << 20;
@@ -202,7 +204,8 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Whether every move has been found. The first visit has no move, so there is one fewer than the number of visits.
+    /// Whether every move has been found. The first visit has no move, so there is one fewer than
+    /// the number of visits.
     fn is_complete(&self) -> bool {
         self.moves.len() + 1 >= self.last as usize
     }
@@ -239,7 +242,8 @@ impl Search<'_> {
     }
 }
 
-/// The stages of the visits before `last`. Each has the name under which it was left, since a migration may have renamed it.
+/// The stages of the visits before `last`. Each has the name under which it was left, since a
+/// migration may have renamed it.
 fn stages_before(moves: &Moves, last: u32) -> Vec<String> {
     let mut stages = Vec::new();
     for (&visit, moved) in moves {

@@ -1,5 +1,5 @@
-//! Reads a shard's customers in hash order, including evicted ones. It holds the shard's lock only to copy slots, and
-//! fetches evicted customers by range.
+//! Reads a shard's customers in hash order, including evicted ones. It holds the shard's lock only
+//! to copy slots, and fetches evicted customers by range.
 
 use crate::convert::Unreadable;
 use crate::shard::customer::{Bucket, Slot, chain_of, unpack_part};
@@ -19,7 +19,8 @@ pub enum Detail<'a> {
     Whole,
     /// Enough to compute this audience's verdict. Even attributes may be missing.
     Verdict(&'a Audience),
-    /// Identifiers, attributes and links. Runs, executions, activity and memberships may be missing.
+    /// Identifiers, attributes and links. Runs, executions, activity and memberships may be
+    /// missing.
     Profile,
 }
 
@@ -42,7 +43,8 @@ impl Detail<'_> {
         let has_measures = audience.is_some_and(|audience| !audience.measures().is_empty());
         let mut oldest = i64::MAX;
         let mut is_unused = |attribute: &[u8]| -> Result<bool, Unreadable> {
-            // Measures depend on how long the customer has been known, which their oldest attribute may show.
+            // Measures depend on how long the customer has been known, which their oldest attribute
+            // may show.
             if has_measures {
                 let occurred = wire::field(attribute, 3)?.value.cast_signed();
                 if occurred < oldest {
@@ -80,7 +82,8 @@ pub fn slots(
     (first, all.next().map(|(hash, _)| *hash))
 }
 
-/// Iterates over the buckets in a range of hashes. Each is at least as new as the start of the iteration. Blocks.
+/// Iterates over the buckets in a range of hashes. Each is at least as new as the start of the
+/// iteration. Blocks.
 pub fn buckets(
     replica: &impl Replica,
     hashes: RangeInclusive<u64>,
@@ -103,7 +106,8 @@ pub fn buckets(
                     let at = stored.binary_search_by_key(&hash, |(hash, _)| *hash).ok();
                     match at.map(|at| unpack(&stored[at].1)) {
                         Some(Ok(bucket)) if chain_of(&bucket) == chain => bucket,
-                        // Fall back to a single read, because the store lags behind recent evictions and reloads.
+                        // Fall back to a single read, because the store lags behind recent
+                        // evictions and reloads.
                         _ => read::bucket(replica, hash)?.0,
                     }
                 }

@@ -1,7 +1,7 @@
 //! Applies committed decisions on every replica, without definitions, expressions or clocks.
 //!
-//! Apply never fails. A decision that was made on a different state is ignored and counted, and an execution whose
-//! events cannot be applied is quarantined, identically on every replica.
+//! Apply never fails. A decision that was made on a different state is ignored and counted, and an
+//! execution whose events cannot be applied is quarantined, identically on every replica.
 
 use super::unmatched::{self, Unmatched};
 use crate::bugs;
@@ -198,7 +198,8 @@ struct Notes<'a> {
 }
 
 impl<'a> Notes<'a> {
-    /// Adds one execution's part. `waited` is the queued signal that this decision releases, if any.
+    /// Adds one execution's part. `waited` is the queued signal that this decision releases, if
+    /// any.
     fn take(&mut self, part: &'a DecisionPart, after: &Arc<Execution>, waited: Option<&Signal>) {
         for event in &part.events {
             if let EventKind::Unmatched { kind } = &event.what {

@@ -72,8 +72,8 @@ impl AudienceState {
         state.and_then(|state| state.sweep).unwrap_or_default()
     }
 
-    /// Whether the sweep for these audience definitions has finished. Every record is then up to date, even if it does not
-    /// store their fingerprint.
+    /// Whether the sweep for these audience definitions has finished. Every record is then up to
+    /// date, even if it does not store their fingerprint.
     pub fn is_swept(&self, workspace: &str, definitions: u64) -> bool {
         let sweep = self.sweep(workspace);
         sweep.definitions == definitions && sweep.next.is_none()
@@ -134,8 +134,8 @@ impl DueRecords {
         self.queue.first().map(|(due, _)| *due)
     }
 
-    /// Takes up to `limit` buckets that are due by `now`. Each is requeued at `retry`, in case no decision gives it a new
-    /// due time.
+    /// Takes up to `limit` buckets that are due by `now`. Each is requeued at `retry`, in case no
+    /// decision gives it a new due time.
     pub fn take(&mut self, now: Time, limit: usize, retry: Time) -> Vec<u64> {
         let due = self.queue.iter().take_while(|(due, _)| *due <= now);
         let hashes: Vec<u64> = due.take(limit).map(|(_, hash)| *hash).collect();

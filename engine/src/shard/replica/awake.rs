@@ -1,4 +1,5 @@
-//! Chooses which of a shard's unpacked buckets to pack next. This is local to a replica, and does not affect its hash.
+//! Chooses which of a shard's unpacked buckets to pack next. This is local to a replica, and does
+//! not affect its hash.
 //!
 //! An unpacked bucket takes about ten times the memory of a packed one. An import or a burst of
 //! timers uses each bucket once, so only buckets that are woken again soon after being packed may
@@ -10,7 +11,8 @@ use tokio::time::Instant;
 
 /// The most buckets of one shard that stay unpacked.
 pub const AWAKE_MAX: usize = 2_048;
-/// The maximum number of unpacked buckets that are new, rather than woken again soon after being packed.
+/// The maximum number of unpacked buckets that are new, rather than woken again soon after being
+/// packed.
 pub const NEW_MAX: usize = 768;
 
 /// The unpacked buckets, in the order in which they woke. Some may have been evicted since.
@@ -31,7 +33,8 @@ impl AwakeBuckets {
         queue.push_back((hash, Instant::now()));
     }
 
-    /// Removes a bucket that is over a limit or has been awake since `idle`, for the caller to pack.
+    /// Removes a bucket that is over a limit or has been awake since `idle`, for the caller to
+    /// pack.
     pub(in crate::shard) fn pop(&mut self, idle: Instant) -> Option<u64> {
         let is_idle = |(_, since): &(u64, Instant)| *since <= idle;
         let (hash, _) = if self.new.len() > NEW_MAX || self.new.front().is_some_and(is_idle) {

@@ -1,8 +1,8 @@
 //! A shard's buckets, ordered by customer hash.
 //!
-//! New buckets go into a tree. Its nodes are a third empty and are interleaved with short-lived allocations, which
-//! stops the allocator from releasing their pages and costs up to 150 B per customer. An idle shard moves them into one
-//! sorted vector, which takes 32 B per customer.
+//! New buckets go into a tree. Its nodes are a third empty and are interleaved with short-lived
+//! allocations, which stops the allocator from releasing their pages and costs up to 150 B per
+//! customer. An idle shard moves them into one sorted vector, which takes 32 B per customer.
 
 use crate::shard::customer::Slot;
 use std::collections::BTreeMap;
@@ -50,8 +50,8 @@ impl Buckets {
         }
     }
 
-    /// Removes a slot. This takes linear time after compaction, but shards remove only buckets that they have just added or
-    /// are restoring.
+    /// Removes a slot. This takes linear time after compaction, but shards remove only buckets that
+    /// they have just added or are restoring.
     pub fn remove(&mut self, hash: &u64) -> Option<Slot> {
         match self.position(*hash) {
             Some(at) => Some(self.sorted.remove(at).1),

@@ -1,5 +1,5 @@
-//! Checkpoints a shard. Pointers to the changed state are captured between two entries, and are then packed and written
-//! while apply continues.
+//! Checkpoints a shard. Pointers to the changed state are captured between two entries, and are
+//! then packed and written while apply continues.
 
 use crate::batch::list::Lists;
 use crate::clock::Clock;
@@ -186,7 +186,8 @@ struct LazyChunk {
 #[derive(Default)]
 pub struct Restoring {
     state: ShardState,
-    /// Every delta ends with all of the shard's metadata, including months of hourly counts. Only the last copy is decoded.
+    /// Every delta ends with all of the shard's metadata, including months of hourly counts. Only
+    /// the last copy is decoded.
     meta: Option<Bytes>,
 }
 

@@ -80,7 +80,8 @@ pub struct CustomerState {
     pub last: Option<DecisionId>,
     /// The time of the last decision.
     pub last_at: Time,
-    /// The time of the last activity if the last decision only evicted the record or expired its history, and otherwise 0.
+    /// The time of the last activity if the last decision only evicted the record or expired its
+    /// history, and otherwise 0.
     pub active_at: Time,
     /// The deduplication keys of the latest signals and commands, oldest first.
     pub recent: VecDeque<Recent>,
@@ -101,7 +102,8 @@ pub struct CustomerState {
     /// If the record was erased for inactivity, the retention cutoff at that time; otherwise 0.
     /// Signals that occurred up to the cutoff are refused, and later ones recreate the customer.
     pub late_before: Time,
-    /// The customer's [recent messages](crate::shard::send_log); `None` until their first decision at feature level 9.
+    /// The customer's [recent messages](crate::shard::send_log); `None` until their first decision
+    /// at feature level 9.
     pub sends: Option<stored::SendLog>,
 }
 
@@ -191,8 +193,8 @@ impl CustomerState {
         (self.executions.iter()).filter(move |e| quarantine(e).is_none())
     }
 
-    /// When the last signal, command, timer, action result or merge reached the record. For a record that was evicted
-    /// before feature level 9, this is the time of the eviction.
+    /// When the last signal, command, timer, action result or merge reached the record. For a
+    /// record that was evicted before feature level 9, this is the time of the eviction.
     pub fn last_activity(&self) -> Time {
         match self.active_at {
             Time(0) => self.last_at,
@@ -200,7 +202,8 @@ impl CustomerState {
         }
     }
 
-    /// The latest time at which the record changed, including changes that do not count as activity.
+    /// The latest time at which the record changed, including changes that do not count as
+    /// activity.
     pub fn changed_at(&self) -> Time {
         self.last_at.max(self.customer.audiences.record().at)
     }
@@ -231,7 +234,8 @@ impl CustomerState {
             .find(|e| e.run == run && e.journey == journey && e.instance.as_deref() == instance)
     }
 
-    /// Whether nothing is active or pending, so that the customer can be evicted after the deduplication window.
+    /// Whether nothing is active or pending, so that the customer can be evicted after the
+    /// deduplication window.
     pub fn is_idle(&self) -> bool {
         self.executions.is_empty()
             && self.quarantined.is_empty()

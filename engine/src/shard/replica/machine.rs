@@ -1,5 +1,5 @@
-//! The shard's state machine for the replication layer, which applies entries, writes checkpoints and restores from
-//! them.
+//! The shard's state machine for the replication layer, which applies entries, writes checkpoints
+//! and restores from them.
 
 use crate::audit;
 use crate::backup::consent::shard_changes::{self, ShardJournal};
@@ -65,7 +65,8 @@ pub struct ShardMachine {
     led: Mutex<(u64, u64)>,
     /// The state that is being restored. Reads use the previous state until it is complete.
     restoring: Mutex<Option<Restoring>>,
-    /// Whether this process has already loaded a state, so that any later state is a snapshot from another node.
+    /// Whether this process has already loaded a state, so that any later state is a snapshot from
+    /// another node.
     lives: AtomicBool,
 }
 
@@ -168,7 +169,8 @@ impl ShardMachine {
         let entry = stored::Decisions::decode(body.clone())
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
         self.audit(at, entry.node);
-        // Move the decisions out, so that each is freed right after its receipt and the next receipt can reuse its memory.
+        // Move the decisions out, so that each is freed right after its receipt and the next
+        // receipt can reuse its memory.
         let mut mine = self.pending.take_entry(&entry).map(Vec::into_iter);
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
@@ -183,8 +185,8 @@ impl ShardMachine {
                             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string())),
                     ),
                 };
-                // If this node lost and regained leadership before appending a decision, the decision counts as lost. Its
-                // caller has been told so, or will be.
+                // If this node lost and regained leadership before appending a decision, the
+                // decision counts as lost. Its caller has been told so, or will be.
                 let of_leader = (decision.id.term, decision.id.node) == (at.term, at.node);
                 let verdict = if of_leader {
                     apply(&mut state, index, sub as u32, &decision, bytes)
@@ -216,7 +218,8 @@ impl ShardMachine {
                 }
             }
             (state.applied, state.last_entry) = (index, index);
-            // Pack now, so that a flood of new customers does not stay unpacked until the next tick.
+            // Pack now, so that a flood of new customers does not stay unpacked until the next
+            // tick.
             let idle = crate::shard::state::idle_before(Instant::now());
             state.pack_idle(idle, 2 * verdicts.len());
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;

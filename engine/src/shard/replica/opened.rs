@@ -1,7 +1,9 @@
-//! The buckets that the owner has unpacked to decide on, kept so that apply need not unpack them again.
+//! The buckets that the owner has unpacked to decide on, kept so that apply need not unpack them
+//! again.
 //!
-//! Their slots stay packed or evicted, because packing them again could change the bytes of an earlier release, and so this
-//! replica's hash. A bucket is reused only for the same bytes, so this cache never affects the replicated state.
+//! Their slots stay packed or evicted, because packing them again could change the bytes of an
+//! earlier release, and so this replica's hash. A bucket is reused only for the same bytes, so this
+//! cache never affects the replicated state.
 
 use crate::convert::Unreadable;
 use crate::hashing::HashMap;

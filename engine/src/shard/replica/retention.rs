@@ -1,7 +1,8 @@
 //! Decides when an evicted customer's history has passed the retention period.
 //!
-//! The customer's record is kept, because it holds attributes such as `unsubscribed` and the run numbers that re-entry
-//! and idempotency keys depend on. Each replica deletes its own copy of the history (`history::expiry`).
+//! The customer's record is kept, because it holds attributes such as `unsubscribed` and the run
+//! numbers that re-entry and idempotency keys depend on. Each replica deletes its own copy of the
+//! history (`history::expiry`).
 
 use crate::shard::context::ShardContext;
 use crate::shard::customer::{Bucket, CustomerState, pack, unpack};

@@ -1,8 +1,10 @@
-//! The recent messages in a customer's record, which let a frequency cap count without reading history.
+//! The recent messages in a customer's record, which let a frequency cap count without reading
+//! history.
 //!
-//! The owner lists the messages in each decision, because that needs definitions, and every replica adds them to the record.
-//! The log keeps only what the current caps need, and notes the time after which it is complete. A cap that looks back
-//! further, as one may after an upgrade or a change of policy, counts from history instead.
+//! The owner lists the messages in each decision, because that needs definitions, and every replica
+//! adds them to the record. The log keeps only what the current caps need, and notes the time after
+//! which it is complete. A cap that looks back further, as one may after an upgrade or a change of
+//! policy, counts from history instead.
 
 use crate::limits::{LOGGED_CHANNELS, LOGGED_SENDS};
 use crate::shard::context::ShardContext;
@@ -44,7 +46,8 @@ pub(crate) fn capped_channel(
     (!is_internal).then(|| name.to_owned())
 }
 
-/// The messages that a decision records as sent, or takes over in a merge. `before` is the state that it was made on.
+/// The messages that a decision records as sent, or takes over in a merge. `before` is the state
+/// that it was made on.
 pub(crate) fn sends_of(
     shard: &ShardContext,
     before: Option<&CustomerState>,
@@ -151,8 +154,8 @@ fn add(log: &mut SendLog, sent: &LoggedSend, now: Time) {
     kept.complete_after = kept.times.drain(..dropped).fold(kept.complete_after, i64::max);
 }
 
-/// The logged messages, or `None` if some that are needed may be missing. `needed` has the channels that are counted, each
-/// with the start of its period.
+/// The logged messages, or `None` if some that are needed may be missing. `needed` has the channels
+/// that are counted, each with the start of its period.
 pub(crate) fn recent(log: &SendLog, needed: &[(&str, Time)]) -> Option<Sent> {
     let mut sent = Sent::new();
     for (name, since) in needed {

@@ -1,5 +1,5 @@
-//! A shard's replicated in-memory state. Only [`crate::shard::apply`] changes it. A single lock guards it and is held for
-//! microseconds.
+//! A shard's replicated in-memory state. Only [`crate::shard::apply`] changes it. A single lock
+//! guards it and is held for microseconds.
 
 pub use super::opened::Opened;
 
@@ -74,7 +74,8 @@ pub struct ShardState {
     pub last_entry: u64,
     /// The store has history up to this index, so replaying those entries adds none.
     pub history_up_to: u64,
-    /// The log index of the checkpoint that the state was loaded from, or 0. History must reach at least this far.
+    /// The log index of the checkpoint that the state was loaded from, or 0. History must reach at
+    /// least this far.
     pub restored: u64,
     /// The log index of the last erasure whose data is still in the latest full checkpoint, or 0.
     /// While this is set, the next checkpoint must be a full one.
@@ -101,15 +102,15 @@ impl ShardState {
         }
     }
 
-    /// Adds a decision to the hourly counts, if its owner marked it for counting. `since` is [`Self::hourly_since`] from
-    /// before the decision was applied.
+    /// Adds a decision to the hourly counts, if its owner marked it for counting. `since` is
+    /// [`Self::hourly_since`] from before the decision was applied.
     pub(crate) fn count_hourly(&mut self, decision: &Decision, since: Time, new: Vec<Occurrence>) {
         if decision.counted.as_ref().is_some_and(|c| c.hourly) {
             self.hourly.since = Some(since);
             self.hourly.add(&decision.workspace, decision.at, new);
         } else if self.hourly.since.is_some() && !new.is_empty() {
-            // This decision is not counted, because its owner had not yet learned of the new feature level. The hourly
-            // counts are therefore complete only from now on.
+            // This decision is not counted, because its owner had not yet learned of the new
+            // feature level. The hourly counts are therefore complete only from now on.
             self.hourly.since = Some(decision.at);
         }
     }
@@ -210,7 +211,8 @@ impl ShardState {
         self.put(hash, evicted);
     }
 
-    /// Reloads an evicted bucket at the log index `index`. Returns false if it is not evicted, or its chain hash differs.
+    /// Reloads an evicted bucket at the log index `index`. Returns false if it is not evicted, or
+    /// its chain hash differs.
     pub fn come_back(&mut self, hash: u64, bucket: Arc<Bucket>, index: u64) -> bool {
         match self.buckets.get(&hash) {
             Some(Slot::Evicted(chain, _)) if *chain == chain_of(&bucket) => {}
@@ -231,8 +233,8 @@ impl ShardState {
         self.evicted -= u64::from(matches!(old, Some(Slot::Evicted(..))));
     }
 
-    /// Packs buckets that have been awake longest: those beyond the limit, and those awake since before `idle`.
-    /// Returns how many it packed.
+    /// Packs buckets that have been awake longest: those beyond the limit, and those awake since
+    /// before `idle`. Returns how many it packed.
     pub fn pack_idle(&mut self, idle: Instant, at_most: usize) -> usize {
         let mut packed = 0;
         while packed < at_most
@@ -313,6 +315,7 @@ pub struct AppliedDecision {
     pub hash: u64,
     /// When the customer's next timer or action is due, after the decision.
     pub due: Option<Time>,
-    /// Whether the decision was a [claim](crate::linking::claim), whose merge the router is about to complete.
+    /// Whether the decision was a [claim](crate::linking::claim), whose merge the router is about
+    /// to complete.
     pub is_claim: bool,
 }

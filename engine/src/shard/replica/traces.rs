@@ -1,5 +1,5 @@
-//! Traces: the types and times of each customer's signals, stored in their record. This module holds the numbering of
-//! types that a shard's customers share.
+//! Traces: the types and times of each customer's signals, stored in their record. This module
+//! holds the numbering of types that a shard's customers share.
 //!
 //! Types are numbered as decisions are applied, in order of first appearance. Code that applies
 //! decisions in another order, such as a rebuild from history, must load the numbers first.
@@ -20,7 +20,8 @@ pub struct Traces {
     numbers: HashMap<String, u32>,
     /// The log index of the first traced signal, or 0.
     since: u64,
-    /// The number of events dropped from full traces. It is kept per workspace, so that no workspace can see another's activity.
+    /// The number of events dropped from full traces. It is kept per workspace, so that no
+    /// workspace can see another's activity.
     dropped: BTreeMap<String, u64>,
 }
 
@@ -90,7 +91,8 @@ impl Traces {
         number
     }
 
-    /// Feeds the state to a hash. Without traces it adds nothing, so the hash matches that of earlier releases.
+    /// Feeds the state to a hash. Without traces it adds nothing, so the hash matches that of
+    /// earlier releases.
     pub fn hashed(&self, mut update: impl FnMut(&[u8])) {
         if self.since > 0 {
             for name in &self.names {

@@ -1,5 +1,5 @@
-//! Verifies that history received from another node belongs to this shard. All of it is checked, because it may be kept
-//! indefinitely.
+//! Verifies that history received from another node belongs to this shard. All of it is checked,
+//! because it may be kept indefinitely.
 
 use crate::history::RunKey;
 use crate::history::receive::HistoryCheck;

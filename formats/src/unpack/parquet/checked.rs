@@ -1,5 +1,6 @@
-//! Checks the sizes that a Parquet file declares, because the library allocates whatever they say. They are the first
-//! fields of Thrift structs in the compact encoding: a byte for the field and its type, then a varint.
+//! Checks the sizes that a Parquet file declares, because the library allocates whatever they say.
+//! They are the first fields of Thrift structs in the compact encoding: a byte for the field and
+//! its type, then a varint.
 
 use crate::unpack::Source;
 use bytes::Bytes;
@@ -8,7 +9,8 @@ use parquet::file::reader::{ChunkReader, Length};
 use std::io::{BufReader, Read as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The most bytes of a page after decompression. Writers aim for 1 MiB, and DuckDB for up to 100 MB.
+/// The most bytes of a page after decompression. Writers aim for 1 MiB, and DuckDB for up to 100
+/// MB.
 const PAGE_BYTES: u64 = 128 << 20;
 /// The most values in a page. Each entry of a dictionary takes 32 bytes of memory.
 const PAGE_VALUES: u64 = 8 << 20;
@@ -45,8 +47,8 @@ impl Checked {
     }
 }
 
-/// A page header has a type, two sizes, perhaps a checksum, and then a struct that starts with the number of values.
-/// Returns the size after decompression.
+/// A page header has a type, two sizes, perhaps a checksum, and then a struct that starts with the
+/// number of values. Returns the size after decompression.
 fn check_page(header: &[u8]) -> Result<u64> {
     let mut bytes = header.iter().copied();
     let mut numbers = Vec::new();

@@ -1,4 +1,5 @@
-//! Adapts a Parquet file's schema to the library's row reader, which panics on intervals and on unusual groups.
+//! Adapts a Parquet file's schema to the library's row reader, which panics on intervals and on
+//! unusual groups.
 
 use crate::unpack::invalid;
 use parquet::basic::{ConvertedType, Type as Physical};
@@ -65,7 +66,8 @@ pub(super) fn children(column: &Type) -> &[TypePtr] {
     }
 }
 
-/// An interval as an ISO 8601 duration, such as `P2DT4H5M6.5S`. Its bytes are the months, days and milliseconds.
+/// An interval as an ISO 8601 duration, such as `P2DT4H5M6.5S`. Its bytes are the months, days and
+/// milliseconds.
 pub(super) fn interval(bytes: &[u8]) -> Option<String> {
     let ([months, days, millis], []) = bytes.as_chunks::<4>() else {
         return None;

@@ -1,5 +1,5 @@
-//! Measures a Parquet file's schema before the library reads it, because the library gives every column its own copy of
-//! the names of all the groups above it.
+//! Measures a Parquet file's schema before the library reads it, because the library gives every
+//! column its own copy of the names of all the groups above it.
 //!
 //! The schema is a list of Thrift structs in the compact encoding, in depth-first order.
 
@@ -64,10 +64,12 @@ struct Element {
     children: u64,
 }
 
-/// The Thrift type that a schema element's field must have, given its path of field IDs. The `parquet` crate ignores the
-/// declared types of these fields, so a false declaration would make it parse a different schema from the one measured here.
+/// The Thrift type that a schema element's field must have, given its path of field IDs. The
+/// `parquet` crate ignores the declared types of these fields, so a false declaration would make it
+/// parse a different schema from the one measured here.
 fn known_type(ids: &[u64]) -> Option<u8> {
-    // Field 10 is the logical type: decimal (5), time (7), timestamp (8), integer (10), variant (16) or a shape (17, 18).
+    // Field 10 is the logical type: decimal (5), time (7), timestamp (8), integer (10), variant
+    // (16) or a shape (17, 18).
     Some(match ids {
         [1..=3 | 5..=9] | [10, 5, 1 | 2] | [10, 18, 2] => I32,
         [4] | [10, 17 | 18, 1] => BINARY,
@@ -99,7 +101,8 @@ impl<R: Read> Thrift<R> {
         Err(INVALID)
     }
 
-    /// Reads a signed number, whose sign is its lowest bit, and requires it to be between 0 and `max`.
+    /// Reads a signed number, whose sign is its lowest bit, and requires it to be between 0 and
+    /// `max`.
     fn count(&mut self, max: u64) -> Result<u64> {
         let value = self.varint()?;
         let is_valid = value.is_multiple_of(2) && value / 2 <= max;
@@ -125,7 +128,8 @@ impl<R: Read> Thrift<R> {
         }))
     }
 
-    /// Reads up to the first element. The version comes first, then a list whose length is in its header or follows it.
+    /// Reads up to the first element. The version comes first, then a list whose length is in its
+    /// header or follows it.
     fn schema_length(&mut self) -> Result<u64> {
         let has_version = self.field(0)? == Some((1, I32)) && self.varint().is_ok();
         if !has_version || self.field(1)? != Some((2, LIST)) {
@@ -180,7 +184,8 @@ mod tests {
     use std::fmt::Write as _;
     use std::sync::Arc;
 
-    /// Opens a file without rows whose columns lie inside `depth` groups with names of `name_bytes`.
+    /// Opens a file without rows whose columns lie inside `depth` groups with names of
+    /// `name_bytes`.
     fn open(depth: usize, name_bytes: usize, columns: usize) -> Result<(), String> {
         let mut text = "message m { optional binary email (STRING); optional int64 at (TIMESTAMP(NANOS,false)); \
                         optional int32 n (INTEGER(8,true)); optional int64 price (DECIMAL(10,2));"

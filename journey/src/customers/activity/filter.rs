@@ -1,5 +1,6 @@
-//! Decides whether a signal counts as activity for an `idle` trigger. It applies the trigger's `where` and the
-//! journey's instance key without an execution, so that the result can be kept in the customer record.
+//! Decides whether a signal counts as activity for an `idle` trigger. It applies the trigger's
+//! `where` and the journey's instance key without an execution, so that the result can be kept in
+//! the customer record.
 
 use super::{Activity, FILTERED_TIMES};
 use crate::customers::customer::Customer;
@@ -10,7 +11,8 @@ use crate::language::compiled::{Compiled, Transition};
 use crate::language::expr::{Expression, Miss, Scope};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// An `idle` trigger's `where` and its journey's instance key, each included only if it reads nothing but the signal.
+/// An `idle` trigger's `where` and its journey's instance key, each included only if it reads
+/// nothing but the signal.
 pub(super) struct Filter<'a> {
     compiled: &'a Compiled,
     pub kinds: &'a [String],
@@ -19,7 +21,8 @@ pub(super) struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    /// Returns `None` unless the transition is `idle`, and its `where` or the instance key reads only the signal.
+    /// Returns `None` unless the transition is `idle`, and its `where` or the instance key reads
+    /// only the signal.
     pub fn of(compiled: &'a Compiled, way: &'a Transition) -> Option<Filter<'a>> {
         let filter = Filter {
             compiled,
@@ -30,7 +33,8 @@ impl<'a> Filter<'a> {
         filter.condition.or(filter.instance_key).map(|_| filter)
     }
 
-    /// Identifies the filter across stages and versions. Records store this hash, so its input must never change.
+    /// Identifies the filter across stages and versions. Records store this hash, so its input must
+    /// never change.
     pub fn key(&self) -> u64 {
         let mut parts = Vec::from_iter(self.kinds.iter().map(String::as_str));
         parts.sort_unstable();
@@ -40,12 +44,14 @@ impl<'a> Filter<'a> {
         xxh3_64(parts.join("\0").as_bytes())
     }
 
-    /// The key under which [`Activity::filtered`] records a signal, or `None` if the filter rejects it. A signal that
-    /// names no instance is recorded under the filter's own `key`, and counts for every instance.
+    /// The key under which [`Activity::filtered`] records a signal, or `None` if the filter rejects
+    /// it. A signal that names no instance is recorded under the filter's own `key`, and counts for
+    /// every instance.
     pub fn entry(&self, key: u64, signal: &Signal, time: Time) -> Option<u64> {
         let nobody = Customer::new(Identifier { name: String::new(), value: String::new() });
         let scope = Scope { signal: Some(signal), customer: &nobody, execution: None, now: time };
-        // If the condition cannot be evaluated, the signal counts as activity, because the customer may well have been active.
+        // If the condition cannot be evaluated, the signal counts as activity, because the customer
+        // may well have been active.
         let holds = self.condition.map(|c| c.holds(&self.compiled.base, &scope));
         if matches!(holds, Some(Ok(false) | Err(Miss::Unknown(_)))) {
             return None;
@@ -69,8 +75,9 @@ fn reads_only_signal(expression: &Expression) -> bool {
         && !expression.uses("customer")
 }
 
-/// The time of the customer's latest activity for an `idle` trigger. `certain` and `possible` can differ when the [`Activity`]
-/// summary cannot tell whether a signal passed the trigger's `where` and matched the instance.
+/// The time of the customer's latest activity for an `idle` trigger. `certain` and `possible` can
+/// differ when the [`Activity`] summary cannot tell whether a signal passed the trigger's `where`
+/// and matched the instance.
 #[derive(Clone, Copy)]
 pub(crate) struct LastActive {
     /// The latest signal that is known to count.
@@ -106,8 +113,8 @@ impl Activity {
             .get(&instance_entry(key, instance))
             .copied()
             .max(self.filtered.get(&key).copied());
-        // A full `filtered` map evicts its oldest entry. This trigger's entry may have been evicted, in which case its time was
-        // no later than the oldest that remains.
+        // A full `filtered` map evicts its oldest entry. This trigger's entry may have been
+        // evicted, in which case its time was no later than the oldest that remains.
         let dropped =
             self.filtered.values().copied().min().filter(|_| self.filtered.len() >= FILTERED_TIMES);
         LastActive {

@@ -1,5 +1,5 @@
-//! Collects the time of each signal that could restart an `idle` timer. A history import needs them all to tell whether the
-//! customer was ever inactive for a whole period.
+//! Collects the time of each signal that could restart an `idle` timer. A history import needs them
+//! all to tell whether the customer was ever inactive for a whole period.
 
 use super::filter::{Filter, instance_entry};
 use super::{Collector, NO_DATA};
@@ -13,10 +13,12 @@ use crate::language::compiled::{Compiled, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The event times of the signals that may count as activity, keyed by the `idle` trigger's place in the definition.
+/// The event times of the signals that may count as activity, keyed by the `idle` trigger's place
+/// in the definition.
 pub type ActiveTimes = BTreeMap<String, BTreeSet<Time>>;
 
-/// Collects the times of the signals that may restart the `idle` triggers of an execution's current visit.
+/// Collects the times of the signals that may restart the `idle` triggers of an execution's current
+/// visit.
 #[derive(Debug)]
 pub struct Times {
     compiled: Arc<Compiled>,
@@ -34,7 +36,8 @@ fn idle_transitions<'a>(compiled: &'a Compiled, state: &Execution) -> Vec<&'a Tr
 }
 
 impl Times {
-    /// Creates a collector if imported history has left an `idle` timer overdue and the customer may have been active after its due time.
+    /// Creates a collector if imported history has left an `idle` timer overdue and the customer
+    /// may have been active after its due time.
     pub(crate) fn needed(
         compiled: Arc<Compiled>,
         state: &Arc<Execution>,

@@ -1,6 +1,7 @@
 //! The signal types and filters that a workspace's journeys watch with `happened` and `idle`.
 //!
-//! Filters are indexed by signal type, so a signal evaluates only those for its own type, and each only once.
+//! Filters are indexed by signal type, so a signal evaluates only those for its own type, and each
+//! only once.
 
 use super::filter::Filter;
 use super::{Activity, Collector, NO_DATA, Occurrences};
@@ -21,7 +22,8 @@ type Source = (Arc<Compiled>, usize, usize);
 pub struct Watchers {
     /// The `idle` filters for each watched signal type, keyed by [`Filter::key`].
     by_type: BTreeMap<String, BTreeMap<u64, Source>>,
-    /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal types.
+    /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal
+    /// types.
     hash: u64,
 }
 
@@ -58,7 +60,8 @@ impl Watchers {
         self.by_type.contains_key(kind)
     }
 
-    /// A number that changes with the types and filters. It is 0 at a feature level that cannot store it.
+    /// A number that changes with the types and filters. It is 0 at a feature level that cannot
+    /// store it.
     pub fn fingerprint(&self, level: u32) -> u64 {
         if Feature::WholeHistory.is_available_at(level) { self.hash.max(1) } else { 0 }
     }
@@ -97,16 +100,17 @@ impl Watchers {
 /// Builds an [`Activity`] from a customer's history.
 pub struct Summary {
     watchers: Arc<Watchers>,
-    /// Whether the filters have changed. If only the types have, neither signal data nor merged records need to be
-    /// read.
+    /// Whether the filters have changed. If only the types have, neither signal data nor merged
+    /// records need to be read.
     fills_filters: bool,
-    /// The summary so far. The caller [merges](Activity::merge) it into the customer's stored activity.
+    /// The summary so far. The caller [merges](Activity::merge) it into the customer's stored
+    /// activity.
     pub activity: Activity,
 }
 
 impl Summary {
-    /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows whether the filters have
-    /// changed.
+    /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows
+    /// whether the filters have changed.
     pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> Summary {
         let activity = Activity { watchers: watchers.fingerprint(level), ..Activity::default() };
         Summary {
@@ -133,7 +137,8 @@ impl Collector for Summary {
             && types.any(|(kind, filters)| !filters.is_empty() && customer.may_have_merged(kind))
     }
 
-    /// An expired signal has no data left to test, so it is assumed to pass every filter for every instance.
+    /// An expired signal has no data left to test, so it is assumed to pass every filter for every
+    /// instance.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
         let filters = self.watchers.by_type.get(kind).filter(|_| self.fills_filters);

@@ -9,17 +9,20 @@ use crate::language::compiled::{Compiled, Stage};
 use crate::limits;
 use crate::linking::MERGED;
 
-/// A summary of a run and the earlier runs of the same journey and instance. It is empty below feature level 9.
+/// A summary of a run and the earlier runs of the same journey and instance. It is empty below
+/// feature level 9.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Past {
-    /// Whether a timer ended this run before it converted or reached its goal; `None` while that is not known.
+    /// Whether a timer ended this run before it converted or reached its goal; `None` while that is
+    /// not known.
     pub lapsed: Option<bool>,
-    /// When this run or an earlier one last ended (processing time), not counting runs that timed out or were ended by
-    /// a merge.
+    /// When this run or an earlier one last ended (processing time), not counting runs that timed
+    /// out or were ended by a merge.
     pub settled: Option<Time>,
     /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES`].
     pub milestones: Vec<Milestone>,
-    /// The event time of the signal that ended this run, if older signals must not start another. From feature level 10.
+    /// The event time of the signal that ended this run, if older signals must not start another.
+    /// From feature level 10.
     pub ended_by: Option<Time>,
 }
 
@@ -81,16 +84,16 @@ impl Past {
 }
 
 impl Run {
-    /// When this run or an earlier one last ended, other than by timing out or a merge. `version` is the run's journey
-    /// version.
+    /// When this run or an earlier one last ended, other than by timing out or a merge. `version`
+    /// is the run's journey version.
     pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
         let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
         let own = self.ended.filter(|_| is_unrecorded && !self.must_have_lapsed(version));
         self.past.settled.max(own)
     }
 
-    /// Infers from the run's status and the journey's definition that a timer ended the run. Used in place of [`Past::lapsed`],
-    /// which is not recorded below feature level 9.
+    /// Infers from the run's status and the journey's definition that a timer ended the run. Used
+    /// in place of [`Past::lapsed`], which is not recorded below feature level 9.
     fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
         let (Status::Completed, Some(version)) = (self.status, version) else {
             return self.status == Status::Expired;

@@ -10,8 +10,9 @@ use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
 use std::sync::Arc;
 
-/// Decides what a merge does to the merged customer's executions: superseded ones end, and the others inherit from them and
-/// try their conditions again. Returns the new state and the events of each execution that changes.
+/// Decides what a merge does to the merged customer's executions: superseded ones end, and the
+/// others inherit from them and try their conditions again. Returns the new state and the events of
+/// each execution that changes.
 pub fn settle(
     catalog: &dyn Catalog,
     customer: &Customer,

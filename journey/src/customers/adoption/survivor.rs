@@ -53,8 +53,8 @@ struct Entrant<'a> {
 pub(super) struct Verdict {
     /// The run that survives the merge; `None` if no run remains active.
     pub survivor: Option<ExecutionId>,
-    /// The runs that end. The flag is true if the run lost to the survivor, and false if the other customer has already
-    /// finished the journey.
+    /// The runs that end. The flag is true if the run lost to the survivor, and false if the other
+    /// customer has already finished the journey.
     pub ended: Vec<(ExecutionId, bool)>,
 }
 
@@ -72,7 +72,8 @@ impl<'a> Contest<'a> {
                 runs.push(Entrant { run, id, side });
             }
         }
-        // Sort by start time and ID, so that the same run survives whichever customer is merged into the other.
+        // Sort by start time and ID, so that the same run survives whichever customer is merged
+        // into the other.
         runs.sort_by_key(|entrant| (entrant.run.started, entrant.id));
         Contest { catalog, merge, runs }
     }
@@ -84,8 +85,9 @@ impl<'a> Contest<'a> {
 
     /// The ended run that the merged record keeps as its latest: normally the last to end.
     ///
-    /// Only the latest run of a broadcast may send its email. To avoid a second email, a run whose email is no longer pending is
-    /// preferred, and then the run of the customer who keeps their key, whose email may be on its way.
+    /// Only the latest run of a broadcast may send its email. To avoid a second email, a run whose
+    /// email is no longer pending is preferred, and then the run of the customer who keeps their
+    /// key, whose email may be on its way.
     pub(super) fn last_ended(&self) -> Option<ExecutionId> {
         let ended = self.runs.iter().filter(|e| !e.run.is_active());
         if !self.is_broadcast() {
@@ -103,13 +105,15 @@ impl<'a> Contest<'a> {
             .any(|journey| broadcast::of_journey(journey).is_some())
     }
 
-    /// Whether a broadcast's run has reached its sending stage, and no earlier merge has withdrawn its email.
+    /// Whether a broadcast's run has reached its sending stage, and no earlier merge has withdrawn
+    /// its email.
     fn has_email(&self, entrant: &Entrant<'_>) -> bool {
         let mut own = self.runs.iter().filter(|e| e.side == entrant.side);
         entrant.run.status == Status::Completed && own.all(|e| e.run.run <= entrant.run.run)
     }
 
-    /// Decides which active run continues and which end. Returns `None` if all continue, as in a journey with concurrent runs.
+    /// Decides which active run continues and which end. Returns `None` if all continue, as in a
+    /// journey with concurrent runs.
     pub(super) fn verdict(&self) -> Option<Verdict> {
         let first = self.runs.first()?.run;
         let compiled = self
@@ -140,7 +144,8 @@ impl<'a> Contest<'a> {
         run.ending(self.catalog.version(&run.journey, run.version).as_deref())
     }
 
-    /// Whether this run must end because the other customer has finished the journey. `once` is true if re-entry is `never`.
+    /// Whether this run must end because the other customer has finished the journey. `once` is
+    /// true if re-entry is `never`.
     fn is_over(&self, entrant: &Entrant<'_>, once: bool) -> bool {
         let started = entrant.run.started;
         let mut others = self.runs.iter().filter(|e| e.side != entrant.side);
@@ -148,7 +153,8 @@ impl<'a> Contest<'a> {
             return others.any(|other| self.has_email(other));
         }
         others.any(|other| {
-            // With `reentry: never`, even a run that timed out has used up the customer's only entry.
+            // With `reentry: never`, even a run that timed out has used up the customer's only
+            // entry.
             let was_first = !other.run.is_active() && other.run.started <= started;
             let is_protected = self.is_after_row(entrant) && !self.is_after_row(other);
             self.ending(other.run) >= Some(started) || (once && was_first && !is_protected)

@@ -1,5 +1,5 @@
-//! Keeps the next time of each date entry rule in a customer's record, and turns it into a signal when it is due. A
-//! date is *armed* while such a time is stored.
+//! Keeps the next time of each date entry rule in a customer's record, and turns it into a signal
+//! when it is due. A date is *armed* while such a time is stored.
 
 use super::ArmedDate;
 use crate::customers::customer::Customer;
@@ -64,8 +64,9 @@ impl Entry {
         ArmedDate { key, schedule, ..known.unwrap_or_default() }
     }
 
-    /// Schedules the rule's first occurrence after `now`, unless an earlier one is already scheduled and still valid. A change of
-    /// time zone moves the scheduled time, but never into the past, where it would be lost.
+    /// Schedules the rule's first occurrence after `now`, unless an earlier one is already
+    /// scheduled and still valid. A change of time zone moves the scheduled time, but never into
+    /// the past, where it would be lost.
     fn arm(&self, base: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
         let state = self.state(dates);
         let next = self.rule.calendar(base, customer, state.fired).and_then(|calendar| {
@@ -83,8 +84,8 @@ impl Entry {
         store(dates, state.armed_for(next));
     }
 
-    /// Rereads the customer's date with this release's parsing rules. Keeps the scheduled time if the old and new rules agree on
-    /// it; otherwise schedules the next future occurrence.
+    /// Rereads the customer's date with this release's parsing rules. Keeps the scheduled time if
+    /// the old and new rules agree on it; otherwise schedules the next future occurrence.
     fn upgrade(&self, earlier: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, at: Time) {
         let state = self.state(dates);
         let kept = state.next.and_then(|time| {
@@ -112,8 +113,8 @@ impl ArmedDate {
     }
 }
 
-/// Inserts or replaces a rule's entry, keeping `dates` sorted by key. An entry that is not scheduled and has never fired is
-/// removed instead.
+/// Inserts or replaces a rule's entry, keeping `dates` sorted by key. An entry that is not
+/// scheduled and has never fired is removed instead.
 fn store(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
     dates.retain(|other| other.key != date.key);
     if date.next.is_some() || date.fired.is_some() {
@@ -123,8 +124,8 @@ fn store(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
 }
 
 impl DateEntries {
-    /// Indexes the open versions of a workspace's journeys, each with the catalog position and time at which it last
-    /// became live.
+    /// Indexes the open versions of a workspace's journeys, each with the catalog position and time
+    /// at which it last became live.
     pub fn new(journeys: Vec<(Arc<Compiled>, u64, Time)>) -> DateEntries {
         let mut all = DateEntries::default();
         for (journey, position, since) in journeys {
@@ -147,7 +148,8 @@ impl DateEntries {
         all
     }
 
-    /// Limits the rules of a journey's live version to `percent` of customers, and those of its previous version to the rest.
+    /// Limits the rules of a journey's live version to `percent` of customers, and those of its
+    /// previous version to the rest.
     pub fn roll_out(&mut self, live: &Arc<Compiled>, live_version: u32, percent: u32) {
         for entry in &mut self.entries {
             if entry.journey.name == live.name {
@@ -183,8 +185,8 @@ impl DateEntries {
         self.fields.contains(attribute)
     }
 
-    /// Schedules the rules that went live after the catalog `position`, each as of the time that it went live, and
-    /// drops the dates whose rule is gone.
+    /// Schedules the rules that went live after the catalog `position`, each as of the time that it
+    /// went live, and drops the dates whose rule is gone.
     pub fn catch_up(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, position: u64) {
         *dates = self.matched(customer, dates);
         for entry in self.of(customer) {
@@ -204,8 +206,9 @@ impl DateEntries {
         }
     }
 
-    /// Matches stored dates to the current rules, which may have been edited or reordered: first by the whole schedule,
-    /// then by date and offset, and finally by [`DateRule::key`]. Unmatched dates are dropped.
+    /// Matches stored dates to the current rules, which may have been edited or reordered: first by
+    /// the whole schedule, then by date and offset, and finally by [`DateRule::key`]. Unmatched
+    /// dates are dropped.
     fn matched(&self, customer: &Customer, dates: &[ArmedDate]) -> Vec<ArmedDate> {
         let tests: [fn(&Entry, &ArmedDate) -> bool; 3] = [
             |entry, date| date.schedule.is_some() && entry.schedule == date.schedule,
@@ -230,16 +233,17 @@ impl DateEntries {
         matched
     }
 
-    /// Reschedules the date rules after the customer's fields have changed. New times are always in the future, and a rule never
-    /// fires twice in its year or month. A time that is already due is kept if it still matches the date.
+    /// Reschedules the date rules after the customer's fields have changed. New times are always in
+    /// the future, and a rule never fires twice in its year or month. A time that is already due is
+    /// kept if it still matches the date.
     pub fn rearm(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
         for entry in self.of(customer) {
             entry.arm(&entry.journey.base, customer, dates, now);
         }
     }
 
-    /// Returns the signal for the earliest date that is due, and schedules its next occurrence. Dates due before
-    /// `drop_before` are skipped and counted in `dropped`.
+    /// Returns the signal for the earliest date that is due, and schedules its next occurrence.
+    /// Dates due before `drop_before` are skipped and counted in `dropped`.
     pub fn take_due(
         &self,
         customer: &Customer,
@@ -303,7 +307,8 @@ impl DateEntries {
         self.rearm(merged, dates, now);
     }
 
-    /// The journey and due time of each date entry that has been scheduled or changed since `before`.
+    /// The journey and due time of each date entry that has been scheduled or changed since
+    /// `before`.
     pub(super) fn newly_armed(
         &self,
         before: &[ArmedDate],

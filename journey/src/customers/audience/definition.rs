@@ -44,7 +44,8 @@ pub struct Audience {
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
     pub(super) base: Base,
-    /// Whether a customer known for less than a measure's period counts as having no matching signals, rather than an unknown number.
+    /// Whether a customer known for less than a measure's period counts as having no matching
+    /// signals, rather than an unknown number.
     pub(super) includes_new: bool,
 }
 
@@ -61,7 +62,8 @@ impl Audience {
         Audience::parse_with(text, Rules::Current)
     }
 
-    /// Parses an audience file for a cluster that reads values such as dates and numbers by `rules`.
+    /// Parses an audience file for a cluster that reads values such as dates and numbers by
+    /// `rules`.
     ///
     /// # Errors
     /// As [`Audience::parse`].
@@ -92,7 +94,8 @@ impl Audience {
         self.when.measures()
     }
 
-    /// Whether the emails that a customer was sent, opened or clicked keep them out, whatever else is true of them.
+    /// Whether the emails that a customer was sent, opened or clicked keep them out, whatever else
+    /// is true of them.
     pub fn rules_out_by_email(&self, customer: &Customer, now: Time) -> bool {
         let scope = Scope { signal: None, customer, execution: None, now };
         self.when.is_ruled_out_by_email(&self.base, &scope)

@@ -1,5 +1,6 @@
-//! Applies `exit: leaves` rules when a customer leaves an audience without journeys being notified, for example because
-//! of an import or a new definition. Such a *departure* can end runs, but never starts one.
+//! Applies `exit: leaves` rules when a customer leaves an audience without journeys being notified,
+//! for example because of an import or a new definition. Such a *departure* can end runs, but never
+//! starts one.
 
 use super::notice::notice;
 use super::{Audiences, Cause, Fill, Key, Membership, Saved, joined, left, notice_of};
@@ -14,7 +15,8 @@ use crate::language::compiled::{Compiled, Exit};
 use crate::language::expr::{Expression, Scope};
 use std::sync::Arc;
 
-/// Records that a customer left an audience without a notice. It is kept until they rejoin, or the runs that were active then have ended.
+/// Records that a customer left an audience without a notice. It is kept until they rejoin, or the
+/// runs that were active then have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Departure {
     /// The audience that the customer left.
@@ -31,8 +33,8 @@ pub enum DepartureKind {
     Settling,
     /// The `settle` period has passed. A run exits as soon as it is not held.
     Settled,
-    /// The audience's definition has changed. A run exits only when it would next move or act, which leaves time to
-    /// undo a mistaken edit.
+    /// The audience's definition has changed. A run exits only when it would next move or act,
+    /// which leaves time to undo a mistaken edit.
     Redefined,
 }
 
@@ -95,8 +97,8 @@ impl Exit {
 }
 
 impl Departure {
-    /// Whether the departure applies to a run that began at `started`. Broadcasts need no exit, because membership is
-    /// checked just before their only email is sent.
+    /// Whether the departure applies to a run that began at `started`. Broadcasts need no exit,
+    /// because membership is checked just before their only email is sent.
     fn affects(&self, journey: &str, started: Time) -> bool {
         started <= self.at && broadcast::of_journey(journey).is_none()
     }
@@ -117,8 +119,8 @@ impl Departure {
 }
 
 impl Saved {
-    /// The departure to record if journeys knew the customer as a member (`was_announced`), and will not be told that
-    /// they have left.
+    /// The departure to record if journeys knew the customer as a member (`was_announced`), and
+    /// will not be told that they have left.
     pub(super) fn departure(&self, was_announced: bool, entry: &Membership) -> Option<Departure> {
         let is_stored = self.is_heard && self.audience.base.newest_rules() == Rules::Current;
         (is_stored && was_announced && !entry.announced).then_some(Departure {
@@ -133,11 +135,12 @@ impl Saved {
 }
 
 impl Audiences {
-    /// Reconstructs the departures that happened before the upgrade to feature level 10, when none were stored.
+    /// Reconstructs the departures that happened before the upgrade to feature level 10, when none
+    /// were stored.
     ///
-    /// A record does not show past memberships. The customer counts as a former member if the run's entry rules
-    /// required membership, or if `fill` shows that they joined during the run. Returns `None` if the record has
-    /// already been upgraded, or no run needed checking.
+    /// A record does not show past memberships. The customer counts as a former member if the run's
+    /// entry rules required membership, or if `fill` shows that they joined during the run. Returns
+    /// `None` if the record has already been upgraded, or no run needed checking.
     pub(crate) fn earlier_departures(
         &self,
         catalog: &dyn Catalog,
@@ -180,13 +183,15 @@ impl Audiences {
         Ok(found)
     }
 
-    /// Adds the result of [`Audiences::earlier_departures`] to a record. Call [`Audiences::catch_up`] first.
+    /// Adds the result of [`Audiences::earlier_departures`] to a record. Call
+    /// [`Audiences::catch_up`] first.
     pub(crate) fn add_departures(&self, customer: &mut Customer, departures: Vec<Departure>) {
         customer.audiences.edit().departures.extend(departures);
         self.prune_departures(customer);
     }
 
-    /// Drops the departures that can no longer end a run, and returns when the next `settle` period ends.
+    /// Drops the departures that can no longer end a run, and returns when the next `settle` period
+    /// ends.
     pub(super) fn prune_departures(&self, customer: &mut Customer) -> Option<Time> {
         let mut kept = customer.audiences.record().departures.clone();
         kept.retain(|departure| {
@@ -206,8 +211,8 @@ impl Audiences {
         (departure.kind == DepartureKind::Settling && !is_back).then(|| departure.at.plus(settle))
     }
 
-    /// Marks departures as settled once their `settle` period has passed, and returns the executions that must now
-    /// exit.
+    /// Marks departures as settled once their `settle` period has passed, and returns the
+    /// executions that must now exit.
     pub(crate) fn settle_departures(
         &self,
         catalog: &dyn Catalog,

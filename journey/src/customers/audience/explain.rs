@@ -1,4 +1,5 @@
-//! Evaluates an audience's condition for one customer, finds when the result will change, and explains it.
+//! Evaluates an audience's condition for one customer, finds when the result will change, and
+//! explains it.
 
 use super::{Audience, Audiences, Membership, Reading};
 use crate::customers::customer::Customer;
@@ -45,8 +46,8 @@ impl Audience {
         ))
     }
 
-    /// Evaluates the audience's condition. The customer's `happened`, `count` and `sum` tallies must already have been
-    /// backfilled.
+    /// Evaluates the audience's condition. The customer's `happened`, `count` and `sum` tallies
+    /// must already have been backfilled.
     pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
         let holds =
             |reading| self.when.holds_with(reading, &self.base, &Scope::of_customer(customer, now));
@@ -58,8 +59,8 @@ impl Audience {
             Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
             Err(Miss::Error(error)) => return Verdict::Error(error),
         };
-        // A count with missing signals is a lower bound: it can prove "at least two orders", but not "at most two".
-        // With several such counts, the customer is never taken to be a member.
+        // A count with missing signals is a lower bound: it can prove "at least two orders", but
+        // not "at most two". With several such counts, the customer is never taken to be a member.
         let incomplete: BTreeSet<&String> = self
             .measures()
             .iter()
@@ -90,7 +91,8 @@ impl Audience {
         failed.map(|measure| measure.text.as_str())
     }
 
-    /// Whether the customer is a member at `now`, and when the passing of time alone will next change that.
+    /// Whether the customer is a member at `now`, and when the passing of time alone will next
+    /// change that.
     pub(super) fn assess(&self, customer: &Customer, now: Time) -> (bool, Option<Time>) {
         let is_member = |time| self.verdict(customer, time) == Verdict::Member;
         let member = is_member(now);
@@ -104,8 +106,8 @@ impl Audience {
 }
 
 impl Audiences {
-    /// Explains why a customer is or is not a member. Call [`Audiences::catch_up`] first. Returns `None` for an unknown
-    /// audience.
+    /// Explains why a customer is or is not a member. Call [`Audiences::catch_up`] first. Returns
+    /// `None` for an unknown audience.
     pub fn explain(&self, name: &str, customer: &Customer, now: Time) -> Option<Explanation> {
         let audience = &self.get(name)?.audience;
         Some(Explanation {

@@ -1,4 +1,5 @@
-//! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is added or changed.
+//! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is
+//! added or changed.
 
 use super::{Audience, Audiences, Key, Measure, Tally, joined, left};
 use crate::customers::activity::{Collector, NO_DATA};
@@ -15,20 +16,21 @@ pub struct Fill {
     pub(super) known_since: Option<Time>,
     /// The time of the earliest signal that was added.
     pub(super) earliest: Option<Time>,
-    /// The earliest time as of which the audiences will be evaluated. Signals that are already outside a measure's period by then
-    /// are not counted.
+    /// The earliest time as of which the audiences will be evaluated. Signals that are already
+    /// outside a measure's period by then are not counted.
     from: Time,
-    /// The latest time of each `joined` or `left` signal type. Shows which audiences the customer left before the upgrade to
-    /// feature level 10, when departures were not recorded.
+    /// The latest time of each `joined` or `left` signal type. Shows which audiences the customer
+    /// left before the upgrade to feature level 10, when departures were not recorded.
     pub(super) notices: BTreeMap<String, Option<Time>>,
-    /// Set if the history of a merged customer was unavailable. The tallies may then be incomplete and must not be stored.
+    /// Set if the history of a merged customer was unavailable. The tallies may then be incomplete
+    /// and must not be stored.
     pub is_partial: bool,
 }
 
 impl Audiences {
-    /// Starts the backfill for [`Audiences::catch_up`] from the record's activity summary. Unless the record [is
-    /// current](Audiences::is_current), the caller must then [add](Collector::add) the customer's signals, including
-    /// those of merged records.
+    /// Starts the backfill for [`Audiences::catch_up`] from the record's activity summary. Unless
+    /// the record [is current](Audiences::is_current), the caller must then [add](Collector::add)
+    /// the customer's signals, including those of merged records.
     pub fn fill(&self, customer: &Customer) -> Fill {
         self.fill_where(customer, |_| true)
     }
@@ -36,8 +38,9 @@ impl Audiences {
     /// Like [`Audiences::fill`], but covers only the tallies needed to evaluate one audience.
     pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
         let record = customer.audiences.record();
-        // If `known_since` is unset, or the record predates the parsing upgrade, the result depends on the earliest signal found
-        // for any audience. Backfill every audience, so that the same signals are read.
+        // If `known_since` is unset, or the record predates the parsing upgrade, the result depends
+        // on the earliest signal found for any audience. Backfill every audience, so that the same
+        // signals are read.
         if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
             return self.fill(customer);
         }
@@ -83,7 +86,8 @@ impl Audiences {
         }
     }
 
-    /// Starts a backfill of the `wanted` measures, to be evaluated as of `from` and passed to [`Audiences::recount`].
+    /// Starts a backfill of the `wanted` measures, to be evaluated as of `from` and passed to
+    /// [`Audiences::recount`].
     pub fn refill(
         &self,
         customer: &Customer,
@@ -168,7 +172,8 @@ impl Collector for Fill {
 }
 
 impl Fill {
-    /// Whether the backfill needs signals of particular types. If not, it only needs the time of the customer's earliest signal.
+    /// Whether the backfill needs signals of particular types. If not, it only needs the time of
+    /// the customer's earliest signal.
     pub fn wants_any(&self) -> bool {
         !self.tallies.is_empty() || !self.notices.is_empty()
     }
@@ -191,7 +196,8 @@ impl Fill {
         self.known_since = Some(self.known_since.map_or(time, |known| known.min(time)));
     }
 
-    /// Marks the tallies as incomplete up to `time`, if they need signals that may have been deleted from that period.
+    /// Marks the tallies as incomplete up to `time`, if they need signals that may have been
+    /// deleted from that period.
     pub fn cut_at(&mut self, time: Time) {
         if self.reaches_back_to(time) {
             for (_, tally) in &mut self.tallies {
@@ -200,14 +206,16 @@ impl Fill {
         }
     }
 
-    /// Notes that the history of the customer's merged records could not be read, as is the case below feature level 10.
+    /// Notes that the history of the customer's merged records could not be read, as is the case
+    /// below feature level 10.
     pub fn lacks_merged(&mut self, customer: &Customer) {
         if let Some(merged) = customer.links.linked.iter().map(|link| link.at).max() {
             self.lacks_signals(customer, merged);
         }
     }
 
-    /// Marks tallies as incomplete up to `time` if they need individual signals, but only the record's activity summary is available.
+    /// Marks tallies as incomplete up to `time` if they need individual signals, but only the
+    /// record's activity summary is available.
     pub(super) fn lacks_signals(&mut self, customer: &Customer, time: Time) {
         for (measure, tally) in &mut self.tallies {
             let seen = customer.activity.signals.get(&measure.signal_type);

@@ -1,5 +1,5 @@
-//! Predicts the notices and journey entries that a change to a customer will cause, for previews. Throughout, `before`
-//! is the customer's memberships without the change.
+//! Predicts the notices and journey entries that a change to a customer will cause, for previews.
+//! Throughout, `before` is the customer's memberships without the change.
 
 use super::notice::notice;
 use super::{Audiences, Membership, Memberships, joined, left};
@@ -9,7 +9,8 @@ use crate::data::signal::Signal;
 use crate::data::time::Time;
 
 impl Audiences {
-    /// The `joined` and `left` signals that the change from `before` to `after` will cause, each with its due time.
+    /// The `joined` and `left` signals that the change from `before` to `after` will cause, each
+    /// with its due time.
     pub fn notices_since(&self, before: &Memberships, after: &Customer) -> Vec<(Signal, Time)> {
         let has_changed = |entry: &&Membership| {
             entry.member != before.get(entry.key).is_some_and(|known| known.member)
@@ -20,8 +21,8 @@ impl Audiences {
         after.audiences.entries().iter().filter(has_changed).filter_map(pending).collect()
     }
 
-    /// The journey and time of each entry that a change has scheduled or moved: on a date, or when the passing of time
-    /// makes the customer join or leave an audience.
+    /// The journey and time of each entry that a change has scheduled or moved: on a date, or when
+    /// the passing of time makes the customer join or leave an audience.
     pub fn scheduled_since(
         &self,
         catalog: &dyn Catalog,

@@ -1,4 +1,5 @@
-//! A workspace's audiences and date entries, indexed by the attributes and signal types that they depend on.
+//! A workspace's audiences and date entries, indexed by the attributes and signal types that they
+//! depend on.
 
 use super::{Audience, DateEntries, Key, Measure};
 use crate::customers::contact::consent;
@@ -25,7 +26,8 @@ pub struct Saved {
     pub is_heard: bool,
 }
 
-/// A `happened`, `count` or `sum` call that customer records keep a tally for, and the oldest audience revision that uses it.
+/// A `happened`, `count` or `sum` call that customer records keep a tally for, and the oldest
+/// audience revision that uses it.
 #[derive(Debug)]
 pub(super) struct Tracked {
     pub(super) measure: Arc<Measure>,
@@ -54,23 +56,26 @@ pub struct Audiences {
     /// The audiences that depend on every attribute.
     pub(super) by_any_attribute: Vec<usize>,
     pub(super) tracked: BTreeMap<u64, Tracked>,
-    /// Whether an audience reads an attribute that a signal can set by its type alone, such as `unsubscribed`.
+    /// Whether an audience reads an attribute that a signal can set by its type alone, such as
+    /// `unsubscribed`.
     reads_consent: bool,
     fingerprint: u64,
     position: u64,
 }
 
 impl Audiences {
-    /// Indexes definitions. `resumed` is the catalog position and time at which a restored cluster began: every audience is
-    /// computed again as of then, and earlier notices and dates are dropped.
+    /// Indexes definitions. `resumed` is the catalog position and time at which a restored cluster
+    /// began: every audience is computed again as of then, and earlier notices and dates are
+    /// dropped.
     pub fn new(saved: Vec<Saved>, dates: DateEntries, resumed: Option<(u64, Time)>) -> Audiences {
         Audiences::build(saved, Arc::new(dates), resumed)
     }
 
     /// Records the catalog position and time at which the cluster adopted the current [parsing
-    /// rules](crate::data::reading::Rules). This acts as a new revision of every audience: before its next input, each record
-    /// recounts its tallies from history and is evaluated as of that time, without notifying journeys. Unlike a
-    /// restore, an upgrade keeps pending notices and scheduled dates.
+    /// rules](crate::data::reading::Rules). This acts as a new revision of every audience: before
+    /// its next input, each record recounts its tallies from history and is evaluated as of that
+    /// time, without notifying journeys. Unlike a restore, an upgrade keeps pending notices and
+    /// scheduled dates.
     pub fn upgraded(self, position: u64, at: Time) -> Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
@@ -83,8 +88,8 @@ impl Audiences {
         (upgrade > position).then_some(at)
     }
 
-    /// Whether records that are up to date with the catalog `position` have no upgrade of the parsing rules left to
-    /// apply.
+    /// Whether records that are up to date with the catalog `position` have no upgrade of the
+    /// parsing rules left to apply.
     pub fn is_upgraded_at(&self, position: u64) -> bool {
         self.upgrade_after(position).is_none()
     }
@@ -184,12 +189,14 @@ impl Audiences {
         self.position
     }
 
-    /// Whether the customer's memberships were computed with the current audience and date definitions.
+    /// Whether the customer's memberships were computed with the current audience and date
+    /// definitions.
     pub fn is_current(&self, customer: &Customer) -> bool {
         customer.audiences.record().definitions == self.fingerprint
     }
 
-    /// Whether a date entry rule will fire for a customer, including rules that went live after their record was last updated.
+    /// Whether a date entry rule will fire for a customer, including rules that went live after
+    /// their record was last updated.
     pub fn has_armed_date(&self, customer: &Customer) -> bool {
         let mut dates = customer.audiences.dates().to_vec();
         if !self.is_current(customer) {
@@ -204,8 +211,8 @@ impl Audiences {
         self.by_type.contains_key(signal_type)
     }
 
-    /// Whether a signal could change a membership or a scheduled date. Does not check whether the signal predates the customer's
-    /// `known_since`, which can also affect memberships.
+    /// Whether a signal could change a membership or a scheduled date. Does not check whether the
+    /// signal predates the customer's `known_since`, which can also affect memberships.
     pub fn may_concern(&self, signal: &Signal) -> bool {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);

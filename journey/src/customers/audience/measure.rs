@@ -1,7 +1,9 @@
-//! `happened`, `count` and `sum` in an audience's condition, and the tallies that records keep for them.
+//! `happened`, `count` and `sum` in an audience's condition, and the tallies that records keep for
+//! them.
 //!
-//! A `count` or `sum` divides time into slots of a hundredth of its period. A signal counts until a whole period has passed
-//! since the end of its slot, so the tally is small and does not depend on the order of arrival.
+//! A `count` or `sum` divides time into slots of a hundredth of its period. A signal counts until a
+//! whole period has passed since the end of its slot, so the tally is small and does not depend on
+//! the order of arrival.
 
 use super::{Memberships, Options};
 use crate::customers::address::is_blank;
@@ -46,28 +48,33 @@ pub struct Measure {
 pub struct Tally {
     /// The key of the measure.
     pub key: u64,
-    /// Signals up to this time may be missing, because part of the history was gone or unreadable when it was filled.
+    /// Signals up to this time may be missing, because part of the history was gone or unreadable
+    /// when it was filled.
     pub gap: Option<Time>,
     /// The latest signal whose condition or value could not be computed. Set from feature level 10.
     pub failed: Option<Time>,
-    /// Slot numbers and their totals, in order. For `happened`, the one number is the time of the latest signal.
+    /// Slot numbers and their totals, in order. For `happened`, the one number is the time of the
+    /// latest signal.
     pub slots: Vec<(i64, i64)>,
 }
 
-/// What to assume about the signals that a count or sum lacks, because they were deleted or could not be evaluated.
+/// What to assume about the signals that a count or sum lacks, because they were deleted or could
+/// not be evaluated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reading {
     /// The missing signals add nothing.
     #[default]
     Lowest,
-    /// Assumes that the signals which could not be evaluated raise the total to this many millionths.
+    /// Assumes that the signals which could not be evaluated raise the total to this many
+    /// millionths.
     AtLeast(i64),
     /// The missing signals add any amount.
     Highest,
 }
 
 impl Reading {
-    /// Two readings, at `number` and just above it, which is where a comparison with `number` can change its result.
+    /// Two readings, at `number` and just above it, which is where a comparison with `number` can
+    /// change its result.
     pub(super) fn around(number: f64) -> [Reading; 2] {
         let bound = (number * UNITS).round() as i64;
         [bound, bound.saturating_add(1)].map(Reading::AtLeast)
@@ -146,12 +153,14 @@ impl Measure {
         !matches!(self.kind, MeasureKind::Happened)
     }
 
-    /// Whether filling the tally needs every signal, rather than only the latest time from the record's activity summary.
+    /// Whether filling the tally needs every signal, rather than only the latest time from the
+    /// record's activity summary.
     pub(super) fn needs_each_signal(&self) -> bool {
         self.is_total() || self.reads_data()
     }
 
-    /// Whether the measure needs more history than is `kept`. A plain `happened` never does, because the latest time of each type remains.
+    /// Whether the measure needs more history than is `kept`. A plain `happened` never does,
+    /// because the latest time of each type remains.
     pub(super) fn outlasts(&self, kept: Span) -> bool {
         self.needs_each_signal() && self.period.is_none_or(|period| period > kept)
     }
@@ -191,7 +200,8 @@ impl Measure {
         }
     }
 
-    /// A lower bound on the event times of the signals that the measure still [keeps](Measure::keeps) at `now`.
+    /// A lower bound on the event times of the signals that the measure still
+    /// [keeps](Measure::keeps) at `now`.
     pub(super) fn kept_from(&self, now: Time) -> Time {
         if !self.is_total() {
             return Time(i64::MIN);
@@ -245,10 +255,11 @@ impl Measure {
         }
     }
 
-    /// After a recount, copies from `old` to `new` the amounts of signals that have since been deleted from history.
-    /// `earliest` is the time of the first signal that the recount found.
+    /// After a recount, copies from `old` to `new` the amounts of signals that have since been
+    /// deleted from history. `earliest` is the time of the first signal that the recount found.
     pub(super) fn keep_lost(&self, new: &mut Tally, old: &Tally, earliest: Option<Time>) {
-        // The upgrade gave zone-dependent measures a new key, so `old` has no earlier amounts to preserve.
+        // The upgrade gave zone-dependent measures a new key, so `old` has no earlier amounts to
+        // preserve.
         if self.options.base.zone != jiff::tz::TimeZone::UTC {
             return;
         }
@@ -257,8 +268,8 @@ impl Measure {
         for &(slot, amount) in &old.slots {
             let refilled = new.slots.iter().find(|known| known.0 == slot).map(|known| known.1);
             let may_be_lost = first.is_none_or(|first| slot < first) || Some(slot) <= gap;
-            // Keep a larger old amount if signals may have been deleted, or if the measure reads no data, so that new parsing
-            // rules cannot explain the drop.
+            // Keep a larger old amount if signals may have been deleted, or if the measure reads no
+            // data, so that new parsing rules cannot explain the drop.
             if (may_be_lost || !self.reads_data())
                 && refilled.is_none_or(|refilled| refilled.unsigned_abs() < amount.unsigned_abs())
             {
@@ -280,7 +291,8 @@ impl Measure {
         }
     }
 
-    /// Drops the expired slots, and clears `gap` and `failed` once they can no longer affect a result.
+    /// Drops the expired slots, and clears `gap` and `failed` once they can no longer affect a
+    /// result.
     pub(super) fn prune(&self, tally: &mut Tally, now: Time) {
         if self.is_total() {
             let expired = self.expired(tally, now);
@@ -305,8 +317,8 @@ impl Measure {
         Some(start.plus(self.period?))
     }
 
-    /// Whether part of the period is missing from the tally. Never true of a plain `happened`, which needs only the
-    /// latest signal.
+    /// Whether part of the period is missing from the tally. Never true of a plain `happened`,
+    /// which needs only the latest signal.
     fn has_gap(&self, memberships: &Memberships, now: Time) -> bool {
         let gap = memberships.tally(self.key).and_then(|tally| tally.gap);
         let end = gap.zip(self.period).map(|(gap, period)| gap.plus(period));
@@ -329,7 +341,8 @@ impl Measure {
         self.has_gap(memberships, now) || self.has_failed(memberships, now)
     }
 
-    /// The value at `now`. Without a matching signal, it is unknown until the customer has been known for the whole period.
+    /// The value at `now`. Without a matching signal, it is unknown until the customer has been
+    /// known for the whole period.
     pub(crate) fn read(
         &self,
         memberships: &Memberships,
@@ -366,8 +379,8 @@ impl Measure {
         })
     }
 
-    /// Collects the times at which a comparison with `bound` may change: when the newest slot expires, and whenever an
-    /// expiring slot takes the total to, from or across `bound`.
+    /// Collects the times at which a comparison with `bound` may change: when the newest slot
+    /// expires, and whenever an expiring slot takes the total to, from or across `bound`.
     fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
         let is_count = matches!(self.kind, MeasureKind::Count);
         let units = if is_count { 1.0 } else { UNITS };
@@ -378,8 +391,8 @@ impl Measure {
             total = total.saturating_add(amount);
             magnitude = magnitude.saturating_add(amount.saturating_abs());
             let side = (total as f64 / units).partial_cmp(&bound);
-            // After an overflow, `total` may differ from the result of `read`, which adds in the opposite order. Treat
-            // every such slot as a possible crossing.
+            // After an overflow, `total` may differ from the result of `read`, which adds in the
+            // opposite order. Treat every such slot as a possible crossing.
             if side != later || magnitude == i64::MAX {
                 into.extend(self.end_of(slot));
             }
@@ -391,8 +404,8 @@ impl Measure {
         }
     }
 
-    /// Collects every time at which the value may change without an input. Given a `bound`, skips the expiries that
-    /// cannot change the comparison with it.
+    /// Collects every time at which the value may change without an input. Given a `bound`, skips
+    /// the expiries that cannot change the comparison with it.
     pub(crate) fn turning_points(
         &self,
         memberships: &Memberships,
@@ -410,7 +423,8 @@ impl Measure {
         }
     }
 
-    /// The start and amount of each slot that a record keeps. For `happened`, the one slot is the latest signal.
+    /// The start and amount of each slot that a record keeps. For `happened`, the one slot is the
+    /// latest signal.
     pub fn slots(&self, memberships: &Memberships) -> Vec<(Time, f64)> {
         let width = if self.is_total() { self.width() } else { 1 };
         let units = match self.kind {

@@ -5,9 +5,10 @@ use crate::customers::customer::Customer;
 use crate::data::time::Time;
 
 impl Audiences {
-    /// Adds `other`'s tallies to `merged` and re-evaluates every audience. `merged` must be up to date and have
-    /// [absorbed](Customer::absorb) `other`. If `is_quiet`, journeys are not told of changes that the merge causes, but
-    /// notices that were already pending are kept if they are still true.
+    /// Adds `other`'s tallies to `merged` and re-evaluates every audience. `merged` must be up to
+    /// date and have [absorbed](Customer::absorb) `other`. If `is_quiet`, journeys are not told of
+    /// changes that the merge causes, but notices that were already pending are kept if they are
+    /// still true.
     pub fn merge(&self, merged: &mut Customer, other: &Customer, is_quiet: bool, now: Time) {
         if self.is_empty() {
             return;
@@ -36,8 +37,8 @@ impl Audiences {
             let (member, next) = saved.audience.assess(merged, now);
             let sides = [before.get(key), other.audiences.get(key)];
             let sides = || sides.into_iter().flatten();
-            // The merged customer takes over both records' executions. If journeys were told that either customer had joined,
-            // treat them as having been told about the merged customer.
+            // The merged customer takes over both records' executions. If journeys were told that
+            // either customer had joined, treat them as having been told about the merged customer.
             let announced = sides().any(|side| side.announced);
             let agreeing =
                 sides().filter(|side| side.member == member && side.announced == announced);
@@ -59,8 +60,9 @@ impl Audiences {
         self.finish(merged, &before, now);
     }
 
-    /// Applies the current definitions to a copy of the record being absorbed, using only its activity summary. From feature
-    /// level 10, the caller has already backfilled that record from history.
+    /// Applies the current definitions to a copy of the record being absorbed, using only its
+    /// activity summary. From feature level 10, the caller has already backfilled that record from
+    /// history.
     fn caught_up_without_history(&self, other: &Customer, now: Time) -> Customer {
         let mut other = other.clone();
         let is_blank = other.audiences.is_empty()

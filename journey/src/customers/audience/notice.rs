@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 
 /// The `source` of notice signals.
 pub const SOURCE: &str = "sojourn";
-/// A notice or date that is overdue by more than this is dropped, so that an outage does not end in a burst of messages.
+/// A notice or date that is overdue by more than this is dropped, so that an outage does not end in
+/// a burst of messages.
 pub const LATEST_NOTICE: Span = Span::from_seconds(86_400);
 
 /// The signal type that says that a customer has joined an audience. Senders cannot use its prefix.
@@ -38,9 +39,9 @@ impl Audiences {
         Some(entry.since.plus(saved.audience.settle))
     }
 
-    /// Returns the next audience notice or date signal that is due, and marks it as sent. Any that are too late are
-    /// dropped. The caller must run [`Audiences::catch_up`] first, and store the record together with the signal's
-    /// effects.
+    /// Returns the next audience notice or date signal that is due, and marks it as sent. Any that
+    /// are too late are dropped. The caller must run [`Audiences::catch_up`] first, and store the
+    /// record together with the signal's effects.
     pub fn take_notice(&self, customer: &mut Customer, now: Time) -> Option<Signal> {
         let before = customer.audiences.clone();
         if before.due().is_none_or(|due| due > now) {
@@ -54,7 +55,8 @@ impl Audiences {
             .filter_map(|entry| Some((self.notice_due(entry)?, *entry)))
             .filter(|(due, _)| *due <= now)
             .collect();
-        // A customer who moves from one audience to another leaves first, so that a journey can end before it starts again.
+        // A customer who moves from one audience to another leaves first, so that a journey can end
+        // before it starts again.
         due.sort_by_key(|(due, entry)| (*due, entry.member));
         let record = customer.audiences.edit();
         let mut signal = None;
@@ -80,11 +82,13 @@ impl Audiences {
             (record.dates, record.dropped) = (dates, dropped);
         }
         self.finish(customer, &before, now);
-        // Strip the identifiers: they would count as the customer's newest, and could bring back an old address.
+        // Strip the identifiers: they would count as the customer's newest, and could bring back an
+        // old address.
         signal.map(|signal| Signal { identifiers: Vec::new(), ..signal })
     }
 
-    /// Marks a membership as [`Cause::Refused`] after its `joined` or `left` signal was not allowed to start a journey.
+    /// Marks a membership as [`Cause::Refused`] after its `joined` or `left` signal was not allowed
+    /// to start a journey.
     pub fn note_refusal(customer: &mut Customer, notice: &Signal) {
         let key = notice_of(&notice.kind).map(|(audience, _)| Key::of(audience));
         if let Some(entry) = key.and_then(|key| customer.audiences.get(key)).copied() {

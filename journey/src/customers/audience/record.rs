@@ -4,7 +4,8 @@ use super::{Departure, Tally};
 use crate::data::time::Time;
 use std::sync::Arc;
 
-/// The hash of an audience's name, which records store in its place. A workspace's audiences have different keys.
+/// The hash of an audience's name, which records store in its place. A workspace's audiences have
+/// different keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(pub u32);
 
@@ -20,7 +21,8 @@ pub struct Membership {
     pub key: Key,
     /// Whether the condition held when the record was last updated.
     pub member: bool,
-    /// The value of `member` that was last announced to journeys. A notice is pending while the two differ.
+    /// The value of `member` that was last announced to journeys. A notice is pending while the two
+    /// differ.
     pub announced: bool,
     /// When `member` last changed or, if it never has, when this entry was made.
     pub since: Time,
@@ -56,7 +58,8 @@ pub enum Cause {
     Live,
     /// No journey was listening.
     Unheard,
-    /// The membership was recomputed because the audience was saved, or after a restore, an upgrade or a clock repair.
+    /// The membership was recomputed because the audience was saved, or after a restore, an upgrade
+    /// or a clock repair.
     Definition,
     /// Imported history or a signal more than a day old caused the change.
     Past,
@@ -76,17 +79,19 @@ pub struct ArmedDate {
     pub next: Option<Time>,
     /// The day of the last occurrence that fired, without the rule's offset, as midnight in UTC.
     pub fired: Option<Time>,
-    /// `next` on the customer's wall clock, encoded as UTC. It identifies the occurrence if their time zone changes.
-    /// Set from feature level 10, if the rule reads the customer's zone.
+    /// `next` on the customer's wall clock, encoded as UTC. It identifies the occurrence if their
+    /// time zone changes. Set from feature level 10, if the rule reads the customer's zone.
     pub local: Option<Time>,
-    /// A hash of the rule's schedule, which finds the rule again if an edit changes its key. Set from feature level 10.
+    /// A hash of the rule's schedule, which finds the rule again if an edit changes its key. Set
+    /// from feature level 10.
     pub schedule: Option<u64>,
 }
 
 /// The contents of [`Memberships`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
-    /// The [fingerprint](super::Audiences::fingerprint) of the audience and date definitions last applied to this record.
+    /// The [fingerprint](super::Audiences::fingerprint) of the audience and date definitions last
+    /// applied to this record.
     pub definitions: u64,
     /// The catalog position of the newest definition that has been applied to this record.
     pub position: u64,
@@ -100,7 +105,8 @@ pub struct Record {
     pub tallies: Vec<Tally>,
     /// When each date entry rule last fired for this customer, and when it fires next.
     pub dates: Vec<ArmedDate>,
-    /// The audiences that the customer left during a run without journeys being notified. Stored from feature level 10.
+    /// The audiences that the customer left during a run without journeys being notified. Stored
+    /// from feature level 10.
     pub departures: Vec<Departure>,
     /// When the next membership change, notice, departure or date entry is due.
     pub due: Option<Time>,
@@ -108,8 +114,8 @@ pub struct Record {
     pub dropped: u32,
 }
 
-/// A customer's audience memberships, tallies and scheduled date entries. Cloning is cheap, and the default does not
-/// allocate.
+/// A customer's audience memberships, tallies and scheduled date entries. Cloning is cheap, and the
+/// default does not allocate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Memberships(Option<Arc<Record>>);
 
@@ -145,8 +151,8 @@ impl Memberships {
         self.0.is_none()
     }
 
-    /// Whether the customer is in an audience at `now`, allowing for a change that is due but has not been recorded
-    /// yet.
+    /// Whether the customer is in an audience at `now`, allowing for a change that is due but has
+    /// not been recorded yet.
     pub fn is_member(&self, key: Key, now: Time) -> bool {
         self.get(key)
             .is_some_and(|entry| entry.member != entry.next.is_some_and(|next| next <= now))
@@ -163,7 +169,8 @@ impl Memberships {
         &self.record().entries
     }
 
-    /// The audiences in which the customer is recorded as a member, ignoring changes that are due but not yet applied.
+    /// The audiences in which the customer is recorded as a member, ignoring changes that are due
+    /// but not yet applied.
     pub fn counted_in(&self) -> impl Iterator<Item = Key> {
         self.entries().iter().filter(|entry| entry.member).map(|entry| entry.key)
     }
@@ -195,7 +202,8 @@ impl Record {
         &mut self.tallies[place]
     }
 
-    /// Stores an entry. It is removed instead if the customer is not a member, has no notice pending and is not due to join.
+    /// Stores an entry. It is removed instead if the customer is not a member, has no notice
+    /// pending and is not due to join.
     pub(super) fn store(&mut self, entry: Membership) {
         let is_needed = entry.member || entry.announced || entry.next.is_some();
         let place = self.entries.binary_search_by_key(&entry.key, |e| e.key);

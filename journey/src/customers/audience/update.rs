@@ -8,21 +8,23 @@ use crate::data::time::{Span, Time};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A signal that arrives later than this after it occurred changes memberships without notifying journeys.
+/// A signal that arrives later than this after it occurred changes memberships without notifying
+/// journeys.
 const LIVE: Span = Span::from_seconds(86_400);
 
-/// Whether a signal arrives soon enough after it occurred for the changes that it causes to be announced.
+/// Whether a signal arrives soon enough after it occurred for the changes that it causes to be
+/// announced.
 pub fn is_recent(occurred: Time, now: Time) -> bool {
     now.since(occurred) <= LIVE
 }
 
 impl Audiences {
-    /// Brings a record up to date. New audience revisions are applied first, each as of the time that it was saved and
-    /// without notifying journeys. The changes that fell due up to `now` follow. The result therefore does not depend
-    /// on when this is called.
+    /// Brings a record up to date. New audience revisions are applied first, each as of the time
+    /// that it was saved and without notifying journeys. The changes that fell due up to `now`
+    /// follow. The result therefore does not depend on when this is called.
     ///
-    /// Returns `false` if at most bookkeeping changed, such as the definitions' fingerprint, so the record need not be
-    /// stored.
+    /// Returns `false` if at most bookkeeping changed, such as the definitions' fingerprint, so the
+    /// record need not be stored.
     pub fn catch_up(&self, customer: &mut Customer, fill: Fill, now: Time) -> bool {
         let before = customer.audiences.clone();
         let is_current = self.is_current(customer);
@@ -42,7 +44,8 @@ impl Audiences {
         had_entries || !before.record().has_same_contents(customer.audiences.record())
     }
 
-    /// Marks a new customer's record as up to date, so that their first signal evaluates every audience.
+    /// Marks a new customer's record as up to date, so that their first signal evaluates every
+    /// audience.
     pub fn begin(&self, customer: &mut Customer) {
         customer.audiences = Memberships::default();
         if !self.is_empty() {
@@ -50,8 +53,8 @@ impl Audiences {
         }
     }
 
-    /// Re-evaluates every audience after something other than a signal has changed an up-to-date record. Journeys are
-    /// not notified unless `cause` is [`Cause::Live`].
+    /// Re-evaluates every audience after something other than a signal has changed an up-to-date
+    /// record. Journeys are not notified unless `cause` is [`Cause::Live`].
     pub fn reevaluate(&self, customer: &mut Customer, cause: Cause, now: Time) {
         if self.is_empty() {
             return;
@@ -65,8 +68,8 @@ impl Audiences {
         self.finish(customer, &before, now);
     }
 
-    /// Replaces an up-to-date record's tallies after an unlink has changed its history. Call [`Audiences::reevaluate`]
-    /// next.
+    /// Replaces an up-to-date record's tallies after an unlink has changed its history. Call
+    /// [`Audiences::reevaluate`] next.
     pub fn recount(&self, customer: &mut Customer, fill: Fill) {
         if self.is_empty() {
             return;
@@ -78,7 +81,8 @@ impl Audiences {
         }
     }
 
-    /// Moves the times that a wrong clock left in the future back to `now`. Call [`Audiences::catch_up`] first.
+    /// Moves the times that a wrong clock left in the future back to `now`. Call
+    /// [`Audiences::catch_up`] first.
     pub fn rewind(&self, customer: &mut Customer, now: Time) {
         if self.is_empty() {
             return;
@@ -106,10 +110,11 @@ impl Audiences {
         self.reevaluate(customer, Cause::Definition, now);
     }
 
-    /// Updates the memberships for a signal, after `change` has been applied to the customer. Returns whether they changed.
+    /// Updates the memberships for a signal, after `change` has been applied to the customer.
+    /// Returns whether they changed.
     ///
-    /// Does nothing if the current definitions have not been applied to the record. The caller allows that only for signals that
-    /// cannot affect its memberships.
+    /// Does nothing if the current definitions have not been applied to the record. The caller
+    /// allows that only for signals that cannot affect its memberships.
     pub(crate) fn observe(
         &self,
         customer: &mut Arc<Customer>,
@@ -175,9 +180,10 @@ impl Audiences {
         let position = record.position;
         let changed_at = record.at;
         record.entries.retain(|e| self.by_key(e.key).is_some());
-        // A gap is a stretch of missing history. A join that happens only because a gap has aged out must not start a journey
-        // (see `cause_of_due`). For a tally that no audience uses any more, the time at which that happens is unknown, so
-        // remember that it had a gap before dropping it.
+        // A gap is a stretch of missing history. A join that happens only because a gap has aged
+        // out must not start a journey (see `cause_of_due`). For a tally that no audience uses any
+        // more, the time at which that happens is unknown, so remember that it had a gap before
+        // dropping it.
         let drops_gap =
             record.tallies.iter().any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
@@ -188,16 +194,19 @@ impl Audiences {
             let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
                 continue;
             };
-            // Never evaluate as of a time before the record's last change. A shard owner with a stale catalog may have
-            // announced changes after this revision was saved, and they would be announced again.
+            // Never evaluate as of a time before the record's last change. A shard owner with a
+            // stale catalog may have announced changes after this revision was saved, and they
+            // would be announced again.
             let at = at.max(changed_at).min(now);
-            // First apply any change that was already due under the previous revision, so that it is not attributed to the new revision.
+            // First apply any change that was already due under the previous revision, so that it
+            // is not attributed to the new revision.
             let entry = customer.audiences.get(saved.audience.key()).copied();
             if let Some(entry) = entry
                 && let Some(due) = entry.next.filter(|due| *due <= at)
             {
-                // The join may be due only because a dropped tally's missing history has aged out. Rule that out if the new
-                // revision, which does not use that tally, predicts a join at the same time.
+                // The join may be due only because a dropped tally's missing history has aged out.
+                // Rule that out if the new revision, which does not use that tally, predicts a join
+                // at the same time.
                 let may_close_gap = drops_gap
                     && saved.audience.assess(customer, due.plus(Span(-1))) != (false, Some(due));
                 let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
@@ -211,7 +220,8 @@ impl Audiences {
         self.stamp(customer);
     }
 
-    /// Adds the new tallies to a record without evaluating any audience, which is enough for a preview's verdict.
+    /// Adds the new tallies to a record without evaluating any audience, which is enough for a
+    /// preview's verdict.
     pub fn take_fill(&self, customer: &mut Customer, fill: Fill, now: Time) {
         let record = customer.audiences.edit();
         let position = record.position;
@@ -219,7 +229,8 @@ impl Audiences {
         record.known_since = Some(known_since.unwrap_or(now));
         for (measure, mut tally) in fill.tallies {
             let old = record.tally_mut(tally.key);
-            // An existing tally is recounted only on an upgrade. Preserve what it counted from signals since deleted.
+            // An existing tally is recounted only on an upgrade. Preserve what it counted from
+            // signals since deleted.
             if !old.is_empty() || self.tracked[&tally.key].revision <= position {
                 measure.keep_lost(&mut tally, old, fill.earliest);
             }
@@ -245,7 +256,8 @@ impl Audiences {
         customer.audiences.edit().dates = dates;
     }
 
-    /// Prunes the tallies and computes the due time. Returns whether the record differs from `before`.
+    /// Prunes the tallies and computes the due time. Returns whether the record differs from
+    /// `before`.
     pub(super) fn finish(&self, customer: &mut Customer, before: &Memberships, now: Time) -> bool {
         let settles = self.prune_departures(customer);
         let record = customer.audiences.edit();
@@ -267,9 +279,9 @@ impl Audiences {
     }
 }
 
-/// The cause of a membership change that happens through time alone. A customer who joins just as their missing history
-/// leaves the measure's period may have qualified all along, so that join is attributed to the definition and starts no
-/// journey.
+/// The cause of a membership change that happens through time alone. A customer who joins just as
+/// their missing history leaves the measure's period may have qualified all along, so that join is
+/// attributed to the definition and starts no journey.
 fn cause_of_due(saved: &Saved, memberships: &Memberships, due: Time, drops_gap: bool) -> Cause {
     let audience = &saved.audience;
     let joins = memberships.get(audience.key()).is_none_or(|entry| !entry.member);
@@ -288,7 +300,8 @@ fn evaluate(saved: &Saved, customer: &mut Customer, cause: Cause, at: Time) {
     set(saved, customer, assessed, cause, at);
 }
 
-/// Records whether the customer is a member, and when that will change. Only a live change leaves a notice pending.
+/// Records whether the customer is a member, and when that will change. Only a live change leaves a
+/// notice pending.
 fn set(
     saved: &Saved,
     customer: &mut Customer,
@@ -309,7 +322,8 @@ fn set(
 }
 
 impl Saved {
-    /// Replaces [`Cause::Live`] with [`Cause::Unheard`] if no journey listens to this audience, so that no notice is scheduled.
+    /// Replaces [`Cause::Live`] with [`Cause::Unheard`] if no journey listens to this audience, so
+    /// that no notice is scheduled.
     pub(super) fn cause(&self, cause: Cause) -> Cause {
         match cause {
             Cause::Live if !self.is_heard => Cause::Unheard,

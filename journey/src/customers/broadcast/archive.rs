@@ -1,7 +1,8 @@
 //! The ended broadcasts in a customer's record.
 //!
-//! Nobody can enter a broadcast that has ended, so its runs are no longer needed. When a customer enters the next one, each
-//! shrinks to the number of its batch. That is enough to find its timeline, and to stop a second email after a merge.
+//! Nobody can enter a broadcast that has ended, so its runs are no longer needed. When a customer
+//! enters the next one, each shrinks to the number of its batch. That is enough to find its
+//! timeline, and to stop a second email after a merge.
 
 use super::{SENDING_STAGE, of_journey};
 use crate::customers::activity::MARK_SHIFT;
@@ -15,9 +16,11 @@ use std::sync::Arc;
 /// The ended broadcasts that a customer took part in.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Archive {
-    /// The broadcasts' sorted batch numbers, grouped by the `customer` and `run` fields of their [`ExecutionId`].
+    /// The broadcasts' sorted batch numbers, grouped by the `customer` and `run` fields of their
+    /// [`ExecutionId`].
     pub groups: BTreeMap<(u64, u32), Vec<u64>>,
-    /// The highest run number among the archived runs. History still uses these numbers, so they must not be reused.
+    /// The highest run number among the archived runs. History still uses these numbers, so they
+    /// must not be reused.
     pub highest_run: u32,
 }
 
@@ -58,7 +61,8 @@ impl Customer {
         Some(ExecutionId { customer, slot, run })
     }
 
-    /// The runs that can be archived: their broadcast has ended, and their email is neither pending nor failed.
+    /// The runs that can be archived: their broadcast has ended, and their email is neither pending
+    /// nor failed.
     pub(crate) fn archivable(
         &self,
         workspace: &str,
@@ -73,7 +77,8 @@ impl Customer {
             let execution = run.id(workspace, &self.key);
             is_settled.then_some(ArchivedRun { batch, execution })
         };
-        // A merge can leave several runs of one broadcast, of which only the latest may send the email.
+        // A merge can leave several runs of one broadcast, of which only the latest may send the
+        // email.
         let is_latest = |run: &&Run| {
             self.runs.iter().all(|other| other.run <= run.run || other.journey != run.journey)
         };

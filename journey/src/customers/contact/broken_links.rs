@@ -17,7 +17,8 @@ pub struct BrokenLink {
     pub remedy: String,
 }
 
-/// Finds the broken links in HTML. A URL that starts with the placeholder of a template value is not checked.
+/// Finds the broken links in HTML. A URL that starts with the placeholder of a template value is
+/// not checked.
 pub fn find(html: &str) -> Vec<BrokenLink> {
     let mut seen = BTreeSet::new();
     let broken = html::tokens(html).filter_map(|token| {

@@ -1,7 +1,8 @@
 //! Whether a customer may be contacted, and which signals can change that.
 //!
-//! An opt-out is sticky. Applications copy `unsubscribed: false` from records that never heard of the opt-out, so only a
-//! signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's explicit consent, lifts it.
+//! An opt-out is sticky. Applications copy `unsubscribed: false` from records that never heard of
+//! the opt-out, so only a signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's
+//! explicit consent, lifts it.
 
 use crate::customers::customer::{Attribute, Customer, CustomerChange};
 use crate::data::signal::Signal;
@@ -10,7 +11,8 @@ use crate::data::value::Value;
 
 /// The attribute that is true while a customer has opted out.
 pub const UNSUBSCRIBED: &str = "unsubscribed";
-/// The attribute with the time of the customer's latest explicit consent. Signals cannot set it directly.
+/// The attribute with the time of the customer's latest explicit consent. Signals cannot set it
+/// directly.
 pub const RESUBSCRIBED_AT: &str = "resubscribed_at";
 /// The signal type that records an opt-out.
 pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
@@ -18,11 +20,12 @@ pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
 /// The signal type that reports a change of topics.
 pub const CHANGED_SIGNAL: &str = "email.preferences.changed";
-/// The time assumed for consent that was recorded while the clock was wrong, if no better lower bound is known. It precedes every
-/// opt-out, so such consent never overrides one.
+/// The time assumed for consent that was recorded while the clock was wrong, if no better lower
+/// bound is known. It precedes every opt-out, so such consent never overrides one.
 pub const UNKNOWN_TIME: Time = Time(0);
 
-/// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
+/// Whether this module manages the attribute. Such attributes don't count towards a record's
+/// limits.
 pub(crate) fn is_reserved(name: &str) -> bool {
     name == UNSUBSCRIBED || name == RESUBSCRIBED_AT
 }
@@ -92,28 +95,29 @@ pub fn opts_out(signal: &Signal) -> bool {
 
 /// When the customer opted out; `None` if they never did or have since resubscribed.
 ///
-/// Earlier releases stored the `unsubscribed` attribute as it arrived, so its name matches in any letter case, and an unreadable
-/// value counts as an opt-out.
+/// Earlier releases stored the `unsubscribed` attribute as it arrived, so its name matches in any
+/// letter case, and an unreadable value counts as an opt-out.
 pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     let consent = resubscribed_at(customer);
     let stored = customer.attributes.iter().filter(|(name, attribute)| {
         is_flag(name)
             && matches!(flag(&attribute.value), Flag::Yes | Flag::Invalid)
-            // Resubscribing resets only `unsubscribed`, so a variant such as `Unsubscribed` counts only if it is newer
-            // than the consent.
+            // Resubscribing resets only `unsubscribed`, so a variant such as `Unsubscribed` counts
+            // only if it is newer than the consent.
             && (*name == UNSUBSCRIBED || consent.is_none_or(|at| at < attribute.occurred))
     });
     stored.map(|(_, attribute)| attribute.occurred).max()
 }
 
-/// When the customer last gave explicit consent. If the time is known only as a range (see [`given_between`]), returns the start,
-/// so that an opt-out within the range wins.
+/// When the customer last gave explicit consent. If the time is known only as a range (see
+/// [`given_between`]), returns the start, so that an opt-out within the range wins.
 pub fn resubscribed_at(customer: &Customer) -> Option<Time> {
     let attribute = customer.attributes.get(RESUBSCRIBED_AT)?;
     matches!(attribute.value, Value::Timestamp(_)).then_some(attribute.occurred)
 }
 
-/// The consent time to display. If the time is known only as a range (see [`given_between`]), returns the end.
+/// The consent time to display. If the time is known only as a range (see [`given_between`]),
+/// returns the end.
 pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
     match customer.attributes.get(RESUBSCRIBED_AT)?.value {
         Value::Timestamp(time) => Some(time),
@@ -140,7 +144,8 @@ pub(crate) fn may_change(signal: &Signal) -> bool {
         || signal.kind == SUBSCRIBED_SIGNAL
 }
 
-/// Adds to `change` what a signal says about consent. Returns a remark for each part of the signal that was ignored.
+/// Adds to `change` what a signal says about consent. Returns a remark for each part of the signal
+/// that was ignored.
 pub(crate) fn apply(
     customer: &Customer,
     signal: &Signal,
@@ -177,8 +182,8 @@ pub(crate) fn apply(
     } else if flags(signal).any(|value| flag(value) == Flag::No) {
         match unsubscribed_at(customer) {
             Some(opt_out) => {
-                // The opt-out may be stored as, say, `Unsubscribed`, which this signal may overwrite. Copy it to the
-                // standard name.
+                // The opt-out may be stored as, say, `Unsubscribed`, which this signal may
+                // overwrite. Copy it to the standard name.
                 set(UNSUBSCRIBED, Value::Bool(true), opt_out);
                 notes.push(format!(
                     "`{UNSUBSCRIBED}: false` was ignored: the customer has opted out, and only a signal of type \

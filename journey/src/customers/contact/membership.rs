@@ -1,6 +1,6 @@
-//! Stops the messages of a journey with `exit: leaves` when the customer is not in the audience. The exit rule alone is
-//! not enough: it fires only after the `settle` period or at the next move, and never for a completed execution whose
-//! last message is still pending.
+//! Stops the messages of a journey with `exit: leaves` when the customer is not in the audience.
+//! The exit rule alone is not enough: it fires only after the `settle` period or at the next move,
+//! and never for a completed execution whose last message is still pending.
 
 use super::message::Standing;
 use super::screen::Screen;
@@ -10,12 +10,13 @@ use crate::executions::execution::Status;
 use crate::language::compiled::Action;
 
 impl Screen<'_> {
-    /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule, and pauses it while their
-    /// membership is unknown.
+    /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule,
+    /// and pauses it while their membership is unknown.
     pub(super) fn by_membership(&self, message: &Action) -> Standing {
         let options = &message.options;
         let execution = self.execution;
-        // After an exit, only the messages that the exit itself caused get this far, and they must still be sent.
+        // After an exit, only the messages that the exit itself caused get this far, and they must
+        // still be sent.
         let ignores_exits = (options.required && options.only_in_stage != Some(true))
             || execution.status == Status::Exited;
         let version = self.catalog.version(&execution.journey, execution.version);
@@ -49,8 +50,9 @@ impl Screen<'_> {
         standing
     }
 
-    /// Whether the customer is in the audience. Returns `None` if the record predates a revision of the audience that
-    /// could change the answer. Applying that revision may need the customer's history, which is not available here.
+    /// Whether the customer is in the audience. Returns `None` if the record predates a revision of
+    /// the audience that could change the answer. Applying that revision may need the customer's
+    /// history, which is not available here.
     fn is_member(&self, audience: &str) -> Option<bool> {
         let is_in = |customer: &Customer| customer.audiences.is_member(Key::of(audience), self.now);
         let recorded = is_in(self.customer);

@@ -1,7 +1,8 @@
-//! Actions that contact a customer: whom a message is for, and whether it is still wanted when its turn comes.
+//! Actions that contact a customer: whom a message is for, and whether it is still wanted when its
+//! turn comes.
 //!
-//! Both are derived from the execution's state and its journey, so nothing extra is stored, and a new shard owner
-//! reaches the same answer.
+//! Both are derived from the execution's state and its journey, so nothing extra is stored, and a
+//! new shard owner reaches the same answer.
 
 use super::reader::is_own_address;
 use crate::customers::customer::Customer;
@@ -17,9 +18,11 @@ use crate::linking::MERGED;
 
 /// The URL that authors write for an unsubscribe link.
 pub const UNSUBSCRIBE: &str = "unsubscribe:";
-/// The URL that authors write for a link to the preference page, where readers can also unsubscribe.
+/// The URL that authors write for a link to the preference page, where readers can also
+/// unsubscribe.
 pub const PREFERENCES: &str = "preferences:";
-/// The start of the URL that authors write for a link that confirms a subscription. The topic follows it.
+/// The start of the URL that authors write for a link that confirms a subscription. The topic
+/// follows it.
 const SUBSCRIBE: &str = "subscribe:";
 
 /// The topic of a `subscribe:TOPIC` URL.
@@ -58,16 +61,19 @@ pub fn has_preferences_link(source: &str) -> bool {
 /// The keys of an `email`, `webhook` or `call` action that control when it may be sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageOptions {
-    /// Marks a transactional message, such as a receipt, which ignores opt-outs, caps, quiet hours and exits.
+    /// Marks a transactional message, such as a receipt, which ignores opt-outs, caps, quiet hours
+    /// and exits.
     pub required: bool,
-    /// Whether the email goes to staff. By default, that is assumed if `to` is a fixed address other than the customer's.
+    /// Whether the email goes to staff. By default, that is assumed if `to` is a fixed address
+    /// other than the customer's.
     pub internal: Option<bool>,
-    /// Whether to withdraw the message if the customer leaves the stage first. By default, the messages of a `repeat` or `remind` are withdrawn.
+    /// Whether to withdraw the message if the customer leaves the stage first. By default, the
+    /// messages of a `repeat` or `remind` are withdrawn.
     pub only_in_stage: Option<bool>,
     /// The message's own topic, or else its journey's. Required and internal messages have none.
     pub topic: Option<String>,
-    /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that topic, because a worker may use
-    /// the key for something else.
+    /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that
+    /// topic, because a worker may use the key for something else.
     pub call_topic: Option<String>,
 }
 
@@ -88,7 +94,8 @@ pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> 
     compiled.actions().find(|action| action.place == place)
 }
 
-/// Whether an execution could still reach an action, assuming that any condition on the way may hold.
+/// Whether an execution could still reach an action, assuming that any condition on the way may
+/// hold.
 pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -> bool {
     let Place { stage, part, .. } = Place::parse(&action.place);
     let number = |name: &str| compiled.by_name.get(name).copied();
@@ -105,8 +112,8 @@ pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -
 
 /// Whether an email goes to staff rather than to the customer.
 ///
-/// A computed address counts as the customer's unless the journey says otherwise, because mistaking a customer for
-/// staff would bypass their opt-out.
+/// A computed address counts as the customer's unless the journey says otherwise, because mistaking
+/// a customer for staff would bypass their opt-out.
 pub fn is_internal(action: &Action, customer: &Customer) -> bool {
     let fixed_elsewhere = || {
         action
@@ -133,8 +140,8 @@ pub fn standing(
     } else if journey == JourneyState::Held {
         Standing::Paused("paused: the journey is on hold")
     } else if execution.has_waiting() && journey != JourneyState::Dropped {
-        // Signals queued during a hold must be processed first: one of them, such as a purchase, may end the execution and
-        // withdraw this message.
+        // Signals queued during a hold must be processed first: one of them, such as a purchase,
+        // may end the execution and withdraw this message.
         Standing::Paused("paused: the signals that arrived during the hold come first")
     } else {
         Standing::Wanted
@@ -165,8 +172,8 @@ fn withdrawn(
     if action.options.required && action.options.only_in_stage != Some(true) {
         return None;
     }
-    // Messages that the ending itself caused are still sent: the last stage's `leave` actions, and the actions of a
-    // journey deadline, which belong to no stage.
+    // Messages that the ending itself caused are still sent: the last stage's `leave` actions, and
+    // the actions of a journey deadline, which belong to no stage.
     let on_leaving = part == Part::Leave && stage == Some(here);
     let why = match execution.status {
         _ if journey == JourneyState::Dropped => "the journey was deactivated",
@@ -185,8 +192,8 @@ fn withdrawn(
     Some(why.to_owned())
 }
 
-/// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due at the same time as
-/// that timer, and its message should still be sent.
+/// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due at
+/// the same time as that timer, and its message should still be sent.
 fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
     let here = compiled.by_name.get(here).copied();
     let mut timed = stage

@@ -5,17 +5,20 @@ use crate::data::time::{Span, Time};
 use crate::executions::execution::{Execution, Owed};
 use crate::executions::owed::predecessors;
 
-/// How far a postponed message may overrun its `max_delay`. Attempts start slightly late, so without this margin a
-/// message could wait for a cap that clears just in time, and then be skipped anyway.
+/// How far a postponed message may overrun its `max_delay`. Attempts start slightly late, so
+/// without this margin a message could wait for a cap that clears just in time, and then be skipped
+/// anyway.
 pub(super) const GRACE: Span = Span::from_seconds(15 * 60);
 
-/// A message's position among the customer's pending messages, which frequency caps use when postponing it.
+/// A message's position among the customer's pending messages, which frequency caps use when
+/// postponing it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
-    /// When the message's `max_delay` starts counting, which is shortly after it was first postponed.
+    /// When the message's `max_delay` starts counting, which is shortly after it was first
+    /// postponed.
     pub since: Option<Time>,
-    /// The latest due time among the execution's earlier postponed messages on this channel. This message must not go out before
-    /// them.
+    /// The latest due time among the execution's earlier postponed messages on this channel. This
+    /// message must not go out before them.
     pub ahead: Option<Time>,
     /// How many newer actions are pending for the customer on the same channel.
     pub newer: usize,
@@ -29,7 +32,8 @@ impl Position {
         owed: &Owed,
     ) -> Position {
         let on_channel = |other: &Owed| channel(&other.action) == channel(&owed.action);
-        // Actions have no time of their own, so those of different executions are ordered by when the executions started.
+        // Actions have no time of their own, so those of different executions are ordered by when
+        // the executions started.
         let order =
             |e: &'a Execution, number: u64| (e.started.at, &e.journey, &e.instance, e.run, number);
         let newer = executions.flat_map(|e| e.owed.iter().map(move |other| (e, other))).filter(
@@ -48,8 +52,8 @@ impl Position {
     }
 }
 
-/// When a postponed message is due for its first attempt; `None` if it was not postponed, has been attempted, or is waiting for
-/// an earlier action.
+/// When a postponed message is due for its first attempt; `None` if it was not postponed, has been
+/// attempted, or is waiting for an earlier action.
 pub(super) fn postponed_until(execution: &Execution, owed: &Owed) -> Option<Time> {
     owed.next.filter(|_| {
         owed.postponed.is_some()

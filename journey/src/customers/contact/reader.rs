@@ -1,8 +1,8 @@
-//! Works out whether an email's recipient is the customer, and so whether its opens, clicks and unsubscribes count as
-//! theirs.
+//! Works out whether an email's recipient is the customer, and so whether its opens, clicks and
+//! unsubscribes count as theirs.
 //!
-//! The result never decides whether an email is sent. The customer's opt-out applies to every email that is neither
-//! internal nor required.
+//! The result never decides whether an email is sent. The customer's opt-out applies to every email
+//! that is neither internal nor required.
 
 use crate::customers::customer::Customer;
 use crate::data::value::Value;
@@ -10,12 +10,13 @@ use crate::language::compiled::Action;
 
 /// Words in a field name that only mean "email address".
 const ADDRESS_WORDS: &str = "email emails mail e address addr";
-/// Words in a field name that are consistent with the customer's own address, as in `work_email` and `Shop.Order.email`.
+/// Words in a field name that are consistent with the customer's own address, as in `work_email`
+/// and `Shop.Order.email`.
 const OWN_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
     main preferred alt alternate alternative new old login signup order cart checkout ticket form id key vars data \
     payload object attributes identifiers traits properties";
-/// Words in a field name that are taken to mean the customer only if they have no email address of their own. For a seller,
-/// `buyer_email` is someone else's.
+/// Words in a field name that are taken to mean the customer only if they have no email address of
+/// their own. For a seller, `buyer_email` is someone else's.
 const PARTIES: &str = "client member lead buyer applicant guest";
 /// Words in a field name that could mean either the customer or someone else.
 const NEUTRAL_WORDS: &str = "to recipient contact account billing invoice shipping notification";
@@ -28,14 +29,16 @@ const ROLES: &str = "owner manager agent assignee assigned rep staff csm advisor
 pub enum Reader {
     /// The customer. Unsubscribing opts them out of every channel.
     Customer,
-    /// Probably the customer. Opens and clicks count, but unsubscribing only suppresses the address.
+    /// Probably the customer. Opens and clicks count, but unsubscribing only suppresses the
+    /// address.
     Unconfirmed,
     /// Someone else. Nothing is tracked, and unsubscribing only suppresses the address.
     Other,
 }
 
 impl Reader {
-    /// Identifies the reader of an `email` action that goes to `to`, which is empty if the address is not known.
+    /// Identifies the reader of an `email` action that goes to `to`, which is empty if the address
+    /// is not known.
     pub fn of(action: &Action, customer: &Customer, to: &str) -> Reader {
         match action.options.internal {
             Some(true) => return Reader::Other,
@@ -71,7 +74,8 @@ impl Reader {
     }
 }
 
-/// Whether an address is one of the customer's identifiers, or is in an attribute such as `email` or `work_email`.
+/// Whether an address is one of the customer's identifiers, or is in an attribute such as `email`
+/// or `work_email`.
 pub fn is_own_address(to: &str, customer: &Customer) -> bool {
     let address = bare(to).to_lowercase();
     let same = |own: &str| !address.is_empty() && bare(own).to_lowercase() == address;
@@ -89,7 +93,8 @@ pub fn is_own_address(to: &str, customer: &Customer) -> bool {
         })
 }
 
-/// Whether a path names an address of the customer, as `customer.email` and `customer.work_email` do.
+/// Whether a path names an address of the customer, as `customer.email` and `customer.work_email`
+/// do.
 pub(crate) fn names_own_address(path: &str) -> bool {
     let field = path.strip_prefix("customer").unwrap_or_default();
     field.starts_with(['.', '['])
@@ -122,13 +127,15 @@ pub(crate) enum Wording {
 }
 
 impl Wording {
-    /// Classifies each value in an email's `to`, and returns the class least likely to mean the customer.
+    /// Classifies each value in an email's `to`, and returns the class least likely to mean the
+    /// customer.
     pub(crate) fn of_recipient(source: &str) -> Option<Wording> {
         paths(source).map(Wording::of).max()
     }
 
     fn of(path: &str) -> Wording {
-        // Skip the application name: `Support` in `Support.Ticket.email` does not mean that the reader is staff.
+        // Skip the application name: `Support` in `Support.Ticket.email` does not mean that the
+        // reader is staff.
         let names = match path.split_once('.') {
             Some((_, rest)) if rest.contains('.') => rest,
             _ => path,
@@ -165,7 +172,8 @@ fn expressions(source: &str) -> impl Iterator<Item = &str> {
     bare(source).split("{{").skip(1).filter_map(|rest| rest.split("}}").next())
 }
 
-/// The values that the address in a `to` reads, such as `customer.email` or `customer["Work email"]`, without method names.
+/// The values that the address in a `to` reads, such as `customer.email` or
+/// `customer["Work email"]`, without method names.
 fn paths(source: &str) -> impl Iterator<Item = &str> {
     let is_part = |c: char| c.is_alphanumeric() || "_.@]".contains(c);
     let pieces = expressions(source).flat_map(move |expression| {
@@ -202,7 +210,8 @@ mod tests {
     fn the_reader_is_inferred_from_the_recipient_expression() {
         let [ann, anonymous] = [("email", "ann@example.org"), ("id", "7")]
             .map(|(name, value)| Customer::new(Identifier::new(name, value).unwrap()));
-        // Each case gives the expected reader of bo@example.com for Ann, and for a customer with no address.
+        // Each case gives the expected reader of bo@example.com for Ann, and for a customer with no
+        // address.
         for (to, expected) in [
             ("{{ customer.email }}", [Own, Own]),
             ("{{ customer.name }} <{{ customer.workEmail.trim() }}>", [Own, Own]),

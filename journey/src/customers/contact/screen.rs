@@ -1,4 +1,5 @@
-//! Decides whether a pending message may go out, and to which address. The server and the simulator both use it.
+//! Decides whether a pending message may go out, and to which address. The server and the simulator
+//! both use it.
 
 use super::message::{self, Standing};
 use super::queue::postponed_until;
@@ -26,8 +27,8 @@ use std::sync::Arc;
 pub enum Audience {
     /// A message to the customer: every check applies.
     Customer,
-    /// A transactional message, which ignores opt-outs, caps and quiet hours. Holds and undeliverable addresses still
-    /// stop it.
+    /// A transactional message, which ignores opt-outs, caps and quiet hours. Holds and
+    /// undeliverable addresses still stop it.
     Required,
     /// An email to staff, which is only checked for an undeliverable address.
     Staff,
@@ -54,10 +55,12 @@ pub struct Screen<'a> {
     pub execution: &'a Execution,
     /// Whether an action for an endpoint or a worker contacts the customer.
     pub is_channel: &'a dyn Fn(&event::Action) -> bool,
-    /// Whether the newest audience revisions have been applied to every record in the customer's shard.
+    /// Whether the newest audience revisions have been applied to every record in the customer's
+    /// shard.
     pub is_swept: &'a dyn Fn() -> bool,
     pub now: Time,
-    /// When sending last resumed after an interruption. [`patience_ends`] does not count the time before that.
+    /// When sending last resumed after an interruption. [`patience_ends`] does not count the time
+    /// before that.
     pub resumed: Option<Time>,
 }
 
@@ -68,7 +71,8 @@ impl Screened {
     }
 }
 
-/// The name of an action's channel in the contact policy: `email`, or the endpoint or worker that it goes to.
+/// The name of an action's channel in the contact policy: `email`, or the endpoint or worker that
+/// it goes to.
 pub fn channel(action: &event::Action) -> Option<&str> {
     match action.kind.destination() {
         Destination::Relay => Some(EMAIL),
@@ -77,15 +81,16 @@ pub fn channel(action: &event::Action) -> Option<&str> {
     }
 }
 
-/// When a pending action starts to count as slow. Messages normally go out in order, but one that is stuck behind a slow action
-/// may be overtaken.
+/// When a pending action starts to count as slow. Messages normally go out in order, but one that
+/// is stuck behind a slow action may be overtaken.
 pub fn patience_ends(owed: &Owed, resumed: Option<Time>) -> Option<Time> {
     let since = owed.decided.max(resumed)?;
     Some(since.plus(limits::ORDER_PATIENCE))
 }
 
 impl Screen<'_> {
-    /// Screens one of the execution's pending actions. Caps, quiet hours and the suppression list come afterwards.
+    /// Screens one of the execution's pending actions. Caps, quiet hours and the suppression list
+    /// come afterwards.
     pub fn of(&self, owed: &Owed) -> Screened {
         let action = &owed.action;
         match action.kind.destination() {
@@ -183,13 +188,14 @@ impl Screen<'_> {
             && self.execution.owed.iter().any(is_successor)
     }
 
-    /// Whether an earlier message to the customer on the same channel has yet to make its first attempt.
+    /// Whether an earlier message to the customer on the same channel has yet to make its first
+    /// attempt.
     fn is_behind(&self, owed: &Owed) -> bool {
         let on_channel = |other: &Owed| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
-        // An earlier message may be stuck behind another action in its list, such as a worker call or a failing webhook. That
-        // could take days, so let this message overtake it.
+        // An earlier message may be stuck behind another action in its list, such as a worker call
+        // or a failing webhook. That could take days, so let this message overtake it.
         let is_slow = |action: &Owed| {
             let is_overdue = patience_ends(action, self.resumed).is_some_and(|end| end <= self.now);
             is_overdue || action.next.is_some() || action.action.kind.is_work()
@@ -204,8 +210,8 @@ impl Screen<'_> {
                 version.as_deref().and_then(|v| message::action_at(v, &earlier.action.place));
             defined.is_none_or(|defined| message::is_internal(defined, self.customer))
         };
-        // Don't queue behind a postponed message either. The contact policy will postpone this one too, which starts
-        // its `max_delay` and unblocks the actions after it.
+        // Don't queue behind a postponed message either. The contact policy will postpone this one
+        // too, which starts its `max_delay` and unblocks the actions after it.
         let mut earlier = self
             .execution
             .owed
@@ -216,7 +222,8 @@ impl Screen<'_> {
             && earlier.any(|o| o.attempts == 0 && on_channel(o) && !is_stuck(o) && !is_internal(o))
     }
 
-    /// The new recipient of an email, if it has changed, or why the message can no longer reach the customer.
+    /// The new recipient of an email, if it has changed, or why the message can no longer reach the
+    /// customer.
     fn recipient(
         &self,
         version: &Compiled,
@@ -248,8 +255,9 @@ fn reads_only_customer(expression: &Expression) -> bool {
         && roots.all(|root| root.is_some_and(|root| root == "customer"))
 }
 
-/// Whether a webhook or call was rendered with an address that the customer no longer has. Its body must not change
-/// between attempts, so it cannot be redirected. If it uses both phone and email, only the phone number is checked.
+/// Whether a webhook or call was rendered with an address that the customer no longer has. Its body
+/// must not change between attempts, so it cannot be redirected. If it uses both phone and email,
+/// only the phone number is checked.
 fn has_old_address(
     version: &Compiled,
     defined: &Action,
@@ -275,8 +283,8 @@ fn has_old_address(
     };
     let address = scope.customer.field(name).filter(|value| !is_blank(value));
     let is_removed = address.is_none();
-    // Liquid's `capture` and `append` join the address with other values, so the result can change while the address
-    // stays the same.
+    // Liquid's `capture` and `append` join the address with other values, so the result can change
+    // while the address stays the same.
     let has_same_address = |value: &Value| {
         let address = address.as_deref();
         address.is_some_and(|address| {
@@ -284,11 +292,11 @@ fn has_old_address(
         })
     };
     texts.iter().filter(|text| mentions(text, name)).any(|text| {
-        // A blank value cannot be searched for in the body. The whole text must be rendered again and compared, which works
-        // only if it reads nothing but the customer.
+        // A blank value cannot be searched for in the body. The whole text must be rendered again
+        // and compared, which works only if it reads nothing but the customer.
         let is_comparable = text.expressions().all(reads_only_customer);
-        // Check only the expressions that are actually rendered. One in an unused fallback or branch cannot show that the
-        // address has changed.
+        // Check only the expressions that are actually rendered. One in an unused fallback or
+        // branch cannot show that the address has changed.
         let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
             expressions.iter().any(|e| reads(e, name) && reads_only_customer(e))
                 && !expressions.iter().any(|e| e.uses("signal"))
@@ -299,8 +307,8 @@ fn has_old_address(
                     Err(miss) => matches!(miss, Miss::Unknown(_)),
                 }
         };
-        // If the address was removed, `{% if customer.phone %}` now skips the expression that printed it, so
-        // `readings` would not show the change.
+        // If the address was removed, `{% if customer.phone %}` now skips the expression that
+        // printed it, so `readings` would not show the change.
         let may_be_skipped = is_removed && is_comparable && text.needs_liquid();
         (may_be_skipped || text.readings(&version.base, scope).iter().any(is_outdated))
             && !is_intact(text)
@@ -314,8 +322,8 @@ fn has_whole(text: &str, address: &str) -> bool {
         let before = &text[..at];
         let after = &text[at + address.len()..];
         let is_escape = ["\\n", "\\r", "\\t"].iter().any(|e| before.ends_with(e));
-        // Only an email address is checked for a prefix, because a template may put a country code before a phone
-        // number.
+        // Only an email address is checked for a prefix, because a template may put a country code
+        // before a phone number.
         let may_extend = address.contains('@') && !is_escape;
         let before = before.strip_suffix(['.', '-', '+', '_']).unwrap_or(before);
         !(after.starts_with(extends) || (may_extend && before.ends_with(extends)))

@@ -1,4 +1,5 @@
-//! Topics: kinds of message, such as promotions, that a customer can leave without unsubscribing from everything.
+//! Topics: kinds of message, such as promotions, that a customer can leave without unsubscribing
+//! from everything.
 
 use super::ContactPolicy;
 use super::message::MessageOptions;
@@ -93,7 +94,8 @@ pub fn check_name(name: &str) -> Result<(), String> {
     ))
 }
 
-/// The timeline's reason for skipping a message on a topic that the customer has left, or has never subscribed to.
+/// The timeline's reason for skipping a message on a topic that the customer has left, or has never
+/// subscribed to.
 pub fn skip_reason(topic: &str, has_left: bool) -> String {
     if has_left {
         format!("the recipient has unsubscribed from the topic `{topic}`")

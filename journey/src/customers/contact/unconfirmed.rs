@@ -1,4 +1,5 @@
-//! Customers who exist only because someone typed their address into a public form, and the messages that they may get.
+//! Customers who exist only because someone typed their address into a public form, and the
+//! messages that they may get.
 
 use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
 use crate::customers::customer::{Attribute, Customer};
@@ -7,10 +8,12 @@ use crate::data::time::Time;
 use crate::data::value::Value;
 use crate::executions::execution::Execution;
 
-/// The attribute that is true from when a form creates a customer until a signal [confirms](vouches) them.
+/// The attribute that is true from when a form creates a customer until a signal
+/// [confirms](vouches) them.
 const ATTRIBUTE: &str = "only_from_form";
 
-/// The `address_time` that marks a signal from a public form, where anyone can enter someone else's address.
+/// The `address_time` that marks a signal from a public form, where anyone can enter someone else's
+/// address.
 pub const UNVERIFIED: Time = Time(-1);
 
 fn is_marked(customer: &Customer) -> bool {
@@ -18,13 +21,15 @@ fn is_marked(customer: &Customer) -> bool {
     mark.is_some_and(|mark| mark.value == Value::Bool(true))
 }
 
-/// Whether the customer is known only from a public form. A second identifier, as after a merge, shows that an application knows them too.
+/// Whether the customer is known only from a public form. A second identifier, as after a merge,
+/// shows that an application knows them too.
 fn is_unconfirmed(customer: &Customer) -> bool {
     is_marked(customer) && customer.identifiers.len() == 1
 }
 
-/// Whether to skip a message that is neither required nor internal. A customer who has not confirmed their sign-up gets messages
-/// only from executions that the form started. `sender` is the execution that would send it, or `None` before enrolment.
+/// Whether to skip a message that is neither required nor internal. A customer who has not
+/// confirmed their sign-up gets messages only from executions that the form started. `sender` is
+/// the execution that would send it, or `None` before enrolment.
 pub fn blocks(customer: &Customer, sender: Option<&Execution>) -> bool {
     is_unconfirmed(customer) && !sender.is_some_and(Execution::is_from_form)
 }
@@ -33,8 +38,8 @@ pub(crate) fn is_submission(signal: &Signal) -> bool {
     signal.address_time == Some(UNVERIFIED)
 }
 
-/// Whether a signal confirms a sign-up, by giving consent or carrying profile data. Other signals don't, because they may just be
-/// delivery or open events for the confirmation email.
+/// Whether a signal confirms a sign-up, by giving consent or carrying profile data. Other signals
+/// don't, because they may just be delivery or open events for the confirmation email.
 fn vouches(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,
@@ -48,7 +53,8 @@ fn vouches(signal: &Signal) -> bool {
     }
 }
 
-/// The new value of the `only_from_form` attribute, if a signal changes it. Only the submission that creates a customer sets it.
+/// The new value of the `only_from_form` attribute, if a signal changes it. Only the submission
+/// that creates a customer sets it.
 pub(crate) fn mark(
     customer: &Customer,
     exists: bool,

@@ -12,30 +12,34 @@ use std::sync::Arc;
 
 /// A workspace's journeys, audiences and settings.
 pub trait Catalog {
-    /// The live version of a journey and its number; `None` when there is no such journey or none is live.
+    /// The live version of a journey and its number; `None` when there is no such journey or none
+    /// is live.
     fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)>;
 
-    /// The version that a customer would enter. It differs from the live one only during a gradual rollout.
+    /// The version that a customer would enter. It differs from the live one only during a gradual
+    /// rollout.
     fn entering(&self, journey: &str, _customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
         self.live(journey)
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>>;
 
-    /// The journeys whose live version has an entry rule for this signal type, in a fixed order. Uses an index.
+    /// The journeys whose live version has an entry rule for this signal type, in a fixed order.
+    /// Uses an index.
     fn listening(&self, kind: &str) -> Vec<String>;
 
     /// Whether the journey takes signals and entries.
     fn state(&self, journey: &str) -> JourneyState;
 
-    /// Whether an entry rule may name this signal type, even in a deleted journey. Returning `true` is always correct; `false`
-    /// enables a fast path in planning.
+    /// Whether an entry rule may name this signal type, even in a deleted journey. Returning `true`
+    /// is always correct; `false` enables a fast path in planning.
     fn may_start(&self, _kind: &str) -> bool {
         true
     }
 
-    /// Whether the journey is neither held nor dropped, and none of its versions has an instance key or concurrent runs.
-    /// Returning `false` is always correct; `true` enables a fast path in planning.
+    /// Whether the journey is neither held nor dropped, and none of its versions has an instance
+    /// key or concurrent runs. Returning `false` is always correct; `true` enables a fast path in
+    /// planning.
     fn is_plain(&self, _journey: &str) -> bool {
         false
     }
@@ -65,7 +69,8 @@ pub trait Catalog {
         Audiences::none()
     }
 
-    /// Whether an unknown customer's signal of this type is recorded even if it starts nothing and has no attributes.
+    /// Whether an unknown customer's signal of this type is recorded even if it starts nothing and
+    /// has no attributes.
     fn records(&self, _kind: &str) -> bool {
         false
     }
@@ -92,8 +97,8 @@ pub enum JourneyState {
     /// Accepts both signals and entries.
     #[default]
     Active,
-    /// Deactivated with `hold` or `pause`: signals and timers are queued. [`Catalog::pause`] says whether new entries are queued
-    /// or refused.
+    /// Deactivated with `hold` or `pause`: signals and timers are queued. [`Catalog::pause`] says
+    /// whether new entries are queued or refused.
     Held,
     /// Deactivated with `drop`: signals are dropped, no customer enters.
     Dropped,
@@ -108,8 +113,8 @@ pub struct TypeIndex {
     pub entries: BTreeMap<String, Vec<String>>,
     /// The journeys that have a `lookback`.
     pub looking_back: Vec<String>,
-    /// The signal types that experiment metrics count, in any version. They must be recorded even after a customer has left the
-    /// journey.
+    /// The signal types that experiment metrics count, in any version. They must be recorded even
+    /// after a customer has left the journey.
     pub measured: BTreeSet<String>,
     /// The objects whose facts are read, such as `Books.Invoice`.
     objects: BTreeSet<String>,

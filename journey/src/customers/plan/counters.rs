@@ -1,7 +1,7 @@
 //! Preserves the `at_most` and `per_day` counts of date entry rules across journey versions.
 //!
-//! The compiler names each counter after its rule's position. Without renaming, deleting a rule would hand its count to the rule
-//! below it.
+//! The compiler names each counter after its rule's position. Without renaming, deleting a rule
+//! would hand its count to the rule below it.
 
 use crate::customers::date_rule::DateRule;
 use crate::language::compiled::Compiled;
@@ -21,8 +21,9 @@ struct Counter {
 pub struct DateCounters(Vec<Vec<Counter>>);
 
 impl DateCounters {
-    /// Adds the next version. With `keeps_names`, its counters keep their compiled names. Otherwise each cap inherits
-    /// the latest counter with the same schedule or, failing that, the previous version's counter with the same `date`.
+    /// Adds the next version. With `keeps_names`, its counters keep their compiled names. Otherwise
+    /// each cap inherits the latest counter with the same schedule or, failing that, the previous
+    /// version's counter with the same `date`.
     pub fn add(&mut self, version: &Compiled, keeps_names: bool) {
         let mut new = Vec::new();
         for entry in &version.entry {
@@ -74,7 +75,8 @@ impl DateCounters {
 }
 
 impl Counter {
-    /// Gives this counter's stored name to the first unnamed counter in `new` that matches, unless one already has it.
+    /// Gives this counter's stored name to the first unnamed counter in `new` that matches, unless
+    /// one already has it.
     fn pass_on(&self, new: &mut [Counter], matches: impl Fn(&DateRule) -> bool) {
         let is_alike = |c: &Counter| c.is_daily == self.is_daily;
         if !new.iter().any(|c| is_alike(c) && c.name == self.name)

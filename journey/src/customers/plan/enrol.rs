@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 pub struct Enrolment<'a> {
     pub audience: &'a str,
     pub journey: &'a str,
-    /// Whether members who have left the journey may enter again, as far as its re-entry rule allows.
+    /// Whether members who have left the journey may enter again, as far as its re-entry rule
+    /// allows.
     pub again: bool,
 }
 
@@ -60,8 +61,8 @@ impl Obstacle {
 impl Enrolment<'_> {
     /// Plans a member's entry as a [`PlanPart::Enter`]. Their other executions are not affected.
     ///
-    /// The journey's `joins` rules for the audience apply, except for `per_day`. A journey without one starts in its first
-    /// stage.
+    /// The journey's `joins` rules for the audience apply, except for `per_day`. A journey without
+    /// one starts in its first stage.
     ///
     /// # Errors
     /// The member cannot enter.

@@ -16,8 +16,8 @@ impl Compiled {
         self.entry.iter().flat_map(|rule| &rule.on).any(|on| on == signal_type)
     }
 
-    /// A rule's `per_day` cap for the day that contains `at`, in the workspace's time zone. Each day has its own
-    /// counter.
+    /// A rule's `per_day` cap for the day that contains `at`, in the workspace's time zone. Each
+    /// day has its own counter.
     pub fn daily_cap(&self, rule: &CompiledEntry, at: Time) -> Option<EntryCap> {
         let cap = rule.per_day.as_ref()?;
         let zone = self.base.formats.workspace_zone.clone();
@@ -27,7 +27,8 @@ impl Compiled {
     }
 }
 
-/// The `per_day` cap that an entry by this signal counts towards. Imported history is exempt, because it did not happen today.
+/// The `per_day` cap that an entry by this signal counts towards. Imported history is exempt,
+/// because it did not happen today.
 pub(super) fn daily_cap(
     compiled: &Compiled,
     rule: &CompiledEntry,
@@ -37,8 +38,8 @@ pub(super) fn daily_cap(
     compiled.daily_cap(rule, at).filter(|_| !signal.history)
 }
 
-/// The reason for refusing a `joins` or `leaves` entry that comes too soon after the customer's last entry. Without
-/// this limit, a journey that changes its own entry audience could loop.
+/// The reason for refusing a `joins` or `leaves` entry that comes too soon after the customer's
+/// last entry. Without this limit, a journey that changes its own entry audience could loop.
 pub(super) fn too_soon(signal: &Signal, runs: &[&Run], at: Time) -> Option<String> {
     notice_of(&signal.kind)?;
     let started = runs.iter().map(|run| run.started).max()?;
@@ -58,7 +59,8 @@ pub(super) enum Admission<'c> {
     NoMatch,
 }
 
-/// Tries the rules in order. A rule that matches but is outside its dates, or full, leaves the signal to later rules.
+/// Tries the rules in order. A rule that matches but is outside its dates, or full, leaves the
+/// signal to later rules.
 ///
 /// # Errors
 /// A condition cannot be evaluated.

@@ -9,8 +9,9 @@ use jiff::tz::TimeZone;
 
 const SECOND: i64 = 1_000_000;
 
-/// The event time to compare when checking for a late entry; `None` unless the re-entry mode is `after_exit`. A time of exactly
-/// midnight is ignored, because the sender may have known only the date.
+/// The event time to compare when checking for a late entry; `None` unless the re-entry mode is
+/// `after_exit`. A time of exactly midnight is ignored, because the sender may have known only the
+/// date.
 fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
     let time = signal.time.filter(|_| compares && !is_internal(&signal.kind))?;
@@ -24,8 +25,9 @@ fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     (!is_day).then_some(time)
 }
 
-/// The time to remember for a run that this signal has ended. Returns `None` if the signal's type also starts the
-/// journey: if purchases both end and start runs, one that arrives out of order is still a valid entry.
+/// The time to remember for a run that this signal has ended. Returns `None` if the signal's type
+/// also starts the journey: if purchases both end and start runs, one that arrives out of order is
+/// still a valid entry.
 pub(crate) fn ending(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     sent_at(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))
 }
@@ -34,7 +36,8 @@ pub(crate) fn ending(compiled: &Compiled, signal: &Signal) -> Option<Time> {
 pub(super) fn refusal(compiled: &Compiled, signal: &Signal, last: &Run) -> Option<String> {
     let ended = last.past.ended_by.filter(|_| !signal.history)?;
     let time = sent_at(compiled, signal)?;
-    // A time with no fraction of a second may have been truncated, so refuse the signal only if it is a full second older.
+    // A time with no fraction of a second may have been truncated, so refuse the signal only if it
+    // is a full second older.
     let precision = if time.0 % SECOND == 0 { SECOND } else { 1 };
     (ended.since(time).0 >= precision).then(|| {
         format!(

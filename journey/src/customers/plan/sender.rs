@@ -1,11 +1,12 @@
-//! Routes signals about an email to the execution that sent it. If a customer has a run for each order, opening one order's email
-//! advances only that run.
+//! Routes signals about an email to the execution that sent it. If a customer has a run for each
+//! order, opening one order's email advances only that run.
 
 use super::Instance;
 use crate::data::signal::Signal;
 use crate::data::value::Value;
 
-/// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their executions.
+/// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their
+/// executions.
 const ABOUT_A_MESSAGE: [&str; 5] =
     ["email.sent", "email.bounced", "email.complained", "email.opened", "email.clicked"];
 

@@ -20,9 +20,11 @@ pub enum Outcome {
     Changed(Box<Changes>),
     /// There was nothing to do, as for a stale timer.
     Unchanged,
-    /// The customer is unknown and nothing needs the signal, so no record is created. Holds the notes for the receipt.
+    /// The customer is unknown and nothing needs the signal, so no record is created. Holds the
+    /// notes for the receipt.
     Unrecorded(Vec<String>),
-    /// The signal has a new ID, but is the open implied by a click on an email whose open has already been counted.
+    /// The signal has a new ID, but is the open implied by a click on an email whose open has
+    /// already been counted.
     Duplicate,
     /// The enrolment does not apply to this customer, for this reason.
     Skipped(&'static str),
@@ -39,22 +41,26 @@ pub struct Changes {
     pub moment: Moment,
     /// The record after the turn.
     pub customer: Arc<Customer>,
-    /// The changes to the customer record that cannot be derived from the executions' events, such as new attributes.
+    /// The changes to the customer record that cannot be derived from the executions' events, such
+    /// as new attributes.
     pub change: CustomerChange,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
-    /// The new states of the executions in `parts`, except those that the caller has [skipped](crate::executions::decide::skip).
+    /// The new states of the executions in `parts`, except those that the caller has
+    /// [skipped](crate::executions::decide::skip).
     pub executions: Vec<Arc<Execution>>,
     /// Whether the signal's event time was in the future, and was replaced with the current time.
     pub time_ahead: bool,
     /// Notes for the receipt.
     pub notes: Vec<String>,
-    /// The email event, such as an open or click, that this signal adds to the message statistics, if any.
+    /// The email event, such as an open or click, that this signal adds to the message statistics,
+    /// if any.
     pub engagement: Option<Box<Engagement>>,
 }
 
 impl Changes {
-    /// Starts with no changes. The value is boxed because it is large, and passes through every step of a turn.
+    /// Starts with no changes. The value is boxed because it is large, and passes through every
+    /// step of a turn.
     pub fn new(customer: Arc<Customer>, moment: Moment) -> Box<Changes> {
         Box::new(Changes {
             moment,
@@ -95,7 +101,8 @@ impl Changes {
         }
     }
 
-    /// Adds the events that a merge or a repair causes in one execution, and the state that they lead to.
+    /// Adds the events that a merge or a repair causes in one execution, and the state that they
+    /// lead to.
     pub fn add_events(&mut self, after: Execution, events: Vec<Event>) {
         let part = DecisionPart::new(ExecutionKey::of(&after), events);
         part.update_runs(&mut self.customer);
@@ -103,7 +110,8 @@ impl Changes {
         self.executions.push(Arc::new(after));
     }
 
-    /// Updates a customer's list of [unsettled](Execution::is_unsettled) executions with their new states.
+    /// Updates a customer's list of [unsettled](Execution::is_unsettled) executions with their new
+    /// states.
     pub fn update(unsettled: &mut Vec<Arc<Execution>>, changed: &[Arc<Execution>]) {
         let mut search = InOrder::default();
         for after in changed {
@@ -129,10 +137,12 @@ pub struct DecisionPart {
     pub instance: Option<String>,
     /// The run; 0 if none was started.
     pub run: u32,
-    /// Where the execution began, if it was adopted in a merge. The engine sets this when it stores the part.
+    /// Where the execution began, if it was adopted in a merge. The engine sets this when it stores
+    /// the part.
     pub origin: Option<Box<Origin>>,
     pub events: Vec<Event>,
-    /// The result to report in the receipt when there are no events to derive it from, as for a refused entry.
+    /// The result to report in the receipt when there are no events to derive it from, as for a
+    /// refused entry.
     pub fate: Option<BareFate>,
 }
 
@@ -178,7 +188,8 @@ impl DecisionPart {
         }
     }
 
-    /// The part's only event, if that is `Unmatched`. It changes nothing but the execution's next event number.
+    /// The part's only event, if that is `Unmatched`. It changes nothing but the execution's next
+    /// event number.
     pub fn unmatched(&self) -> Option<&Event> {
         match self.events.as_slice() {
             [only] if matches!(only.what, EventKind::Unmatched { .. }) => Some(only),
@@ -194,7 +205,8 @@ impl DecisionPart {
         }
     }
 
-    /// Brings the record's runs up to date with the events. A shared record is copied only if it changes.
+    /// Brings the record's runs up to date with the events. A shared record is copied only if it
+    /// changes.
     pub fn update_runs(&self, customer: &mut Arc<Customer>) {
         for event in self.events.iter().filter(|event| Customer::heeds(event)) {
             Arc::make_mut(customer).note(&self.journey, self.instance.as_deref(), self.run, event);
@@ -202,8 +214,8 @@ impl DecisionPart {
     }
 }
 
-/// A cursor for looking up several executions in one list. Lookups usually follow the list's order, so the index after the
-/// previous match is tried before a linear search.
+/// A cursor for looking up several executions in one list. Lookups usually follow the list's order,
+/// so the index after the previous match is tried before a linear search.
 #[derive(Default)]
 pub struct InOrder {
     next: usize,

@@ -23,7 +23,8 @@ pub struct Context<'a> {
     pub record: Option<Record<'a>>,
     /// The time and the feature level.
     pub moment: Moment,
-    /// Whether the background sweep has applied the current audience definitions to every record in the shard.
+    /// Whether the background sweep has applied the current audience definitions to every record in
+    /// the shard.
     pub is_swept: &'a dyn Fn() -> bool,
     /// The answer to [`Need::Activity`]. The caller may keep it until the definitions change.
     pub activity: Option<&'a Activity>,
@@ -46,10 +47,11 @@ pub struct Record<'a> {
 /// Data that the caller must add to the [`Context`] before it prepares the turn again.
 #[derive(Debug)]
 pub enum Need {
-    /// The customer's earlier signals, for audiences that have changed since the record was last evaluated.
+    /// The customer's earlier signals, for audiences that have changed since the record was last
+    /// evaluated.
     Fill,
-    /// A [summary](crate::customers::activity::Summary) of the customer's earlier signals, because journeys now watch other types
-    /// or filters.
+    /// A [summary](crate::customers::activity::Summary) of the customer's earlier signals, because
+    /// journeys now watch other types or filters.
     Activity,
     /// The times of the signals that may have restarted an imported execution's `idle` timer.
     Times(Times),
@@ -59,7 +61,8 @@ pub enum Need {
     Ended(ExecutionKey),
 }
 
-/// A request to count one entry against an entry cap. Repeating the request must not count it twice.
+/// A request to count one entry against an entry cap. Repeating the request must not count it
+/// twice.
 #[derive(Debug)]
 pub struct Reservation {
     /// The execution that would start.
@@ -68,8 +71,8 @@ pub struct Reservation {
     pub cap: EntryCap,
     /// The time of the entry, if the cap is a `per_day`.
     pub day: Option<Time>,
-    /// The rule's `at_most` cap. Once that is full the entry will be refused anyway, so a `per_day` request is granted
-    /// without being counted.
+    /// The rule's `at_most` cap. Once that is full the entry will be refused anyway, so a `per_day`
+    /// request is granted without being counted.
     pub total: Option<EntryCap>,
 }
 
@@ -104,8 +107,8 @@ impl Context<'_> {
         self.record.filter(|record| !record.is_vacant)
     }
 
-    /// The customer record with its audience memberships brought up to date. The update is saved only if the turn produces
-    /// [`Changes`].
+    /// The customer record with its audience memberships brought up to date. The update is saved
+    /// only if the turn produces [`Changes`].
     pub(super) fn caught_up(&self, input: Input<'_>) -> Result<Option<Arc<Customer>>, Need> {
         let Some(record) = self.record else {
             return Ok(None);
@@ -140,9 +143,9 @@ impl Context<'_> {
         if audiences.is_empty() {
             return !memberships.is_empty();
         }
-        // When audience definitions change, a background sweep rewrites only the records whose memberships change. After the
-        // sweep, a record with an old fingerprint is therefore still correct, and needs updating only for an input that could
-        // affect its memberships.
+        // When audience definitions change, a background sweep rewrites only the records whose
+        // memberships change. After the sweep, a record with an old fingerprint is therefore still
+        // correct, and needs updating only for an input that could affect its memberships.
         let concerns = |signal: &Signal| {
             let known_since = memberships.record().known_since.unwrap_or(record.last_at);
             audiences.may_concern(signal) || signal.time.is_some_and(|time| time < known_since)
@@ -156,7 +159,8 @@ impl Context<'_> {
             || (!audiences.is_current(record.customer) && needs_stamp())
     }
 
-    /// Saves the customer if their memberships differ from the stored ones. Used for turns that change nothing else.
+    /// Saves the customer if their memberships differ from the stored ones. Used for turns that
+    /// change nothing else.
     pub(super) fn store_memberships(&self, customer: Arc<Customer>) -> Outcome {
         match self.living() {
             Some(before) if before.customer.audiences != customer.audiences => {
@@ -166,8 +170,8 @@ impl Context<'_> {
         }
     }
 
-    /// Backfills the customer's activity with the signals that arrived before any journey watched them. Returns the
-    /// additions.
+    /// Backfills the customer's activity with the signals that arrived before any journey watched
+    /// them. Returns the additions.
     pub(super) fn recall(&self, customer: &mut Arc<Customer>) -> Result<Activity, Need> {
         let watchers = self.catalog.watchers();
         if watchers.is_current(&customer.activity) {
@@ -187,9 +191,10 @@ impl Context<'_> {
         Ok(missing)
     }
 
-    /// Requests the entry-cap reservations that the planned entries still lack. `per_day` is reserved first, because an `at_most`
-    /// reservation would be wasted permanently if the daily cap then refused the entry. If a cap is full, the turn is planned
-    /// again and may use another entry rule.
+    /// Requests the entry-cap reservations that the planned entries still lack. `per_day` is
+    /// reserved first, because an `at_most` reservation would be wasted permanently if the daily
+    /// cap then refused the entry. If a cap is full, the turn is planned again and may use another
+    /// entry rule.
     pub(super) fn reserve(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
         for part in planned {
             let PlanPart::Enter { journey, instance, run, cap: total, daily, .. } = part else {

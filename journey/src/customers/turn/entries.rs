@@ -1,4 +1,5 @@
-//! Queues entries while their journey is [paused](crate::customers::waiting), and releases them once it is active.
+//! Queues entries while their journey is [paused](crate::customers::waiting), and releases them
+//! once it is active.
 
 use super::{
     BareFate, Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn,
@@ -35,8 +36,9 @@ fn started(context: &Context<'_>, part: &PlanPart) -> Option<u64> {
     Some(run_hash(context.key, instance.as_deref(), *run))
 }
 
-/// Queues the signal in the customer's record for each journey that cannot take it yet, for example because it is paused, and
-/// removes the deferred deliveries from `planned`. Also records the entries that held journeys refuse.
+/// Queues the signal in the customer's record for each journey that cannot take it yet, for example
+/// because it is paused, and removes the deferred deliveries from `planned`. Also records the
+/// entries that held journeys refuse.
 pub(super) fn set_aside(
     context: &Context<'_>,
     signal: &Signal,
@@ -47,8 +49,9 @@ pub(super) fn set_aside(
     let mut journeys = changes.customer.queued_journeys();
     for part in planned.iter() {
         let pause = context.catalog.pause(part.journey());
-        // Queuing can also be needed after a restore, when timers are held while lost signals are resent. A resent signal may be
-        // meant for the stage or run that follows one of those overdue timers.
+        // Queuing can also be needed after a restore, when timers are held while lost signals are
+        // resent. A resent signal may be meant for the stage or run that follows one of those
+        // overdue timers.
         if pause.entries_wait
             || (matches!(part, PlanPart::Existing { .. })
                 && context.catalog.holds_timers(part.journey()))
@@ -68,8 +71,8 @@ pub(super) fn set_aside(
             continue;
         };
         let customer = &changes.customer;
-        // Half of the queue is reserved for signals that move a run, so that page views and cart updates cannot crowd
-        // out an order.
+        // Half of the queue is reserved for signals that move a run, so that page views and cart
+        // updates cannot crowd out an order.
         let live = context.catalog.entering(&journey, context.key);
         let live = live
             .map(|(_, live)| live)
@@ -86,7 +89,8 @@ pub(super) fn set_aside(
             // Imported history starts its runs at once, because it causes no actions.
             PlanPart::Enter { .. } => signal.history,
             PlanPart::Ended { .. } => false,
-            // If the queue is full, deliver the signal now: getting it out of order is better than missing it.
+            // If the queue is full, deliver the signal now: getting it out of order is better than
+            // missing it.
             PlanPart::Existing { .. } => is_named && !fits,
             PlanPart::Refused { .. } => true,
         });
@@ -110,8 +114,9 @@ pub(super) fn set_aside(
     changes.add_entries(change);
 }
 
-/// Refuses an entry from imported history if the customer already has a live entry queued for the same journey and instance. The
-/// live entry takes priority: had the journey not been paused, it would already have started a run.
+/// Refuses an entry from imported history if the customer already has a live entry queued for the
+/// same journey and instance. The live entry takes priority: had the journey not been paused, it
+/// would already have started a run.
 fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanPart) {
     let PlanPart::Enter { journey, instance, version, .. } = &*part else {
         return;
@@ -133,8 +138,8 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
     }
 }
 
-/// Builds a queue item if the signal must wait for `journey`: it would start a run, it is meant for a stage that a run has not
-/// reached yet, or other signals are already queued.
+/// Builds a queue item if the signal must wait for `journey`: it would start a run, it is meant for
+/// a stage that a run has not reached yet, or other signals are already queued.
 fn waiting(
     context: &Context<'_>,
     changes: &Changes,
@@ -149,10 +154,11 @@ fn waiting(
     let parts = || planned.iter().filter(|part| part.journey() == journey);
     let enters = !signal.history && parts().any(|part| matches!(part, PlanPart::Enter { .. }));
     let runs = || parts().filter_map(|part| execution(context, part));
-    // The current run may end before the signal is released, in which case the signal starts the next run.
+    // The current run may end before the signal is released, in which case the signal starts the
+    // next run.
     let may_enter = !signal.history && live.starts_on(&signal.kind) && runs().next().is_some();
-    // For a signal resent after a restore, use its event time as the original arrival time, but never order it before
-    // an existing run or a queued signal.
+    // For a signal resent after a restore, use its event time as the original arrival time, but
+    // never order it before an existing run or a queued signal.
     let arrival = if catalog.holds_timers(journey) {
         runs()
             .map(|run| run.started.occurred)
@@ -192,8 +198,8 @@ fn waiting(
     waits.then_some(waiting)
 }
 
-/// When a timer would have fired had its journey not been paused, for use as its event time. Returns `None` unless the customer
-/// still has queued signals for this run.
+/// When a timer would have fired had its journey not been paused, for use as its event time.
+/// Returns `None` unless the customer still has queued signals for this run.
 pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -> Option<Time> {
     let next = changes.customer.waiting_for(&run.journey).find(|w| w.is_new_to(run))?;
     let timer = match input {
@@ -205,15 +211,16 @@ pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -
     Some(due.max(run.visit.began.occurred).min(changes.moment.at))
 }
 
-/// Releases the next signal that was queued while `journey` was paused, if one can be delivered now.
+/// Releases the next signal that was queued while `journey` was paused, if one can be delivered
+/// now.
 pub(super) fn release(
     context: &Context<'_>,
     mut customer: Arc<Customer>,
     journey: &str,
 ) -> Result<Prepared, Need> {
     let Moment { at, level, .. } = context.moment;
-    // The release was scheduled from the stored record, so choose the signal from that too. `customer` has newer memberships and
-    // could give a different answer.
+    // The release was scheduled from the stored record, so choose the signal from that too.
+    // `customer` has newer memberships and could give a different answer.
     let next = context.record.and_then(|record| {
         let queue = Queue {
             catalog: context.catalog,

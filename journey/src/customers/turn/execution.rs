@@ -23,13 +23,14 @@ pub struct Question {
     pub execution: ExecutionKey,
     /// Set if the input starts the execution.
     pub start: Option<Start>,
-    /// Whether the signal is for other executions, so that this execution only learns that the record has changed.
+    /// Whether the signal is for other executions, so that this execution only learns that the
+    /// record has changed.
     pub touched: bool,
 }
 
 impl Question {
-    /// Converts a [`PlanPart`] to a question. A refusal or an ended run needs no decision, so its result is added to `known`
-    /// instead.
+    /// Converts a [`PlanPart`] to a question. A refusal or an ended run needs no decision, so its
+    /// result is added to `known` instead.
     pub(super) fn of(part: PlanPart, known: &mut Vec<DecisionPart>) -> Option<Question> {
         let (execution, start) = match part {
             PlanPart::Existing { journey, instance, run, .. } => {
@@ -64,8 +65,8 @@ pub(super) fn prepare(
     let unsettled =
         |run| context.record?.executions.iter().find(|e| e.is_run(&journey, &instance, run));
     let refused = |why| Ok(Prepared::Done(Outcome::Refused(why)));
-    // Search the executions first. One that has ended with actions pending may no longer be in `customer.runs`, for
-    // example when a later run has started.
+    // Search the executions first. One that has ended with actions pending may no longer be in
+    // `customer.runs`, for example when a later run has started.
     let mut found = unsettled(key.run).map(|e| (e.run, e.version));
     let mut purpose = Purpose::Effect;
     if let Input::Command(_, command) = input {
@@ -107,9 +108,10 @@ pub(super) fn prepare(
             format!("the execution is on version {version}, not on version {from}")
         });
     }
-    // Backfill the activity summary for a migration, whose target may watch other signals, and for a record from before
-    // feature level 10, which lacks the filtered times that `idle` timers need. Never do so for an action's result: if
-    // it were delayed by reading history, the action would be sent again.
+    // Backfill the activity summary for a migration, whose target may watch other signals, and for
+    // a record from before feature level 10, which lacks the filtered times that `idle` timers
+    // need. Never do so for an action's result: if it were delayed by reading history, the action
+    // would be sent again.
     let is_unfilled = changes.customer.activity.watchers == 0
         && Feature::WholeHistory.is_available_at(context.moment.level)
         && !matches!(input, Input::ActionResult { .. });
@@ -151,7 +153,8 @@ pub struct Decided {
     pub after: Option<Arc<Execution>>,
 }
 
-/// Answers a [`Question`]. `input` is `None` if [`Question::touched`] is set. A migration also needs `target`.
+/// Answers a [`Question`]. `input` is `None` if [`Question::touched`] is set. A migration also
+/// needs `target`.
 ///
 /// # Errors
 /// The execution refuses a command.
@@ -167,8 +170,8 @@ pub fn decide(
     let mut after = state.cloned();
     let mut events = Vec::new();
     if let (Some(start), Some(signal)) = (start, input.and_then(Input::signal)) {
-        // Imported history can start a run while the journey is paused. Ignore the pause, so that the run makes its first
-        // automatic moves at their historical time.
+        // Imported history can start a run while the journey is paused. Ignore the pause, so that
+        // the run makes its first automatic moves at their historical time.
         let moment = Moment { gate: rules::Gate::Open, ..moment };
         events = enter::start(compiled, start, customer, signal, moment);
         after = Execution::replay(&events).map(Arc::new);

@@ -36,7 +36,8 @@ impl ExecutionKey {
 pub enum Input<'a> {
     /// A signal that has passed deduplication by ID.
     Signal(Delivery<'a>),
-    /// Enters a member of an audience into a journey. The signal is the entry's cause, and reaches no other execution.
+    /// Enters a member of an audience into a journey. The signal is the entry's cause, and reaches
+    /// no other execution.
     Enrol(Enrolment<'a>, &'a Signal),
     /// An operator's command. Run 0 stands for the latest run.
     Command(&'a ExecutionKey, &'a Command),
@@ -49,19 +50,21 @@ pub enum Input<'a> {
         attempt: u32,
         result: &'a AttemptResult,
     },
-    /// Processes one signal or timer that was queued during a hold. With run 0, releases a signal from the [customer's
-    /// queue](crate::customers::waiting) for that journey instead.
+    /// Processes one signal or timer that was queued during a hold. With run 0, releases a signal
+    /// from the [customer's queue](crate::customers::waiting) for that journey instead.
     Release(&'a ExecutionKey),
     /// Ends an import. Its [`Replay`](super::Replay) fires the timers that are overdue.
     EndHistory,
-    /// Like `EndHistory`, but the live executions that the import affected then re-evaluate their conditions.
+    /// Like `EndHistory`, but the live executions that the import affected then re-evaluate their
+    /// conditions.
     Wake,
-    /// Updates the audience memberships, and processes at most one audience notice or date entry that is due.
+    /// Updates the audience memberships, and processes at most one audience notice or date entry
+    /// that is due.
     Audiences,
     /// Only updates the memberships.
     CatchUp {
-        /// Whether to apply new audience definitions even if the background sweep found that they don't affect this
-        /// record.
+        /// Whether to apply new audience definitions even if the background sweep found that they
+        /// don't affect this record.
         force: bool,
     },
 }
@@ -104,7 +107,8 @@ impl<'a> Input<'a> {
     }
 }
 
-/// A signal, with the results of linking its identifiers and any restriction on which executions receive it.
+/// A signal, with the results of linking its identifiers and any restriction on which executions
+/// receive it.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery<'a> {
     pub signal: &'a Signal,
@@ -120,7 +124,8 @@ impl<'a> Delivery<'a> {
         Delivery { signal, conflicts: None, only: None }
     }
 
-    /// The signal without the identifiers that linking drops, and the notes about linking for its receipt.
+    /// The signal without the identifiers that linking drops, and the notes about linking for its
+    /// receipt.
     pub(super) fn cleaned(self, catalog: &dyn Catalog) -> (Cow<'a, Signal>, Vec<String>) {
         let mut signal = Cow::Borrowed(self.signal);
         let mut notes = Vec::new();

@@ -1,4 +1,5 @@
-//! Fires the timers that imported history has left overdue, before the customer's next input is processed.
+//! Fires the timers that imported history has left overdue, before the customer's next input is
+//! processed.
 
 use super::{ExecutionKey, Input};
 use crate::data::time::Time;
@@ -13,13 +14,16 @@ pub struct Replay {
     /// Timers due after this time do not fire yet, because more imported signals may precede them.
     until: Option<Time>,
     only: Option<ExecutionKey>,
-    /// The executions that have already re-evaluated their conditions after the import; `None` if this replay only fires timers.
+    /// The executions that have already re-evaluated their conditions after the import; `None` if
+    /// this replay only fires timers.
     woken: Option<Vec<ExecutionKey>>,
-    /// The next event number of each execution when its last timer fired. If the number has not advanced, the execution is stuck and is skipped.
+    /// The next event number of each execution when its last timer fired. If the number has not
+    /// advanced, the execution is stuck and is skipped.
     fired: Vec<(ExecutionKey, u64)>,
 }
 
-/// Work that a history import has left for one execution: a timer to fire, or conditions to re-evaluate.
+/// Work that a history import has left for one execution: a timer to fire, or conditions to
+/// re-evaluate.
 pub struct Overdue {
     pub execution: ExecutionKey,
     /// The timer to fire; `None` to wake the execution with [`Input::Release`].
@@ -37,7 +41,8 @@ impl Overdue {
 }
 
 impl Replay {
-    /// The replay that must run before `input`, if a history import has left work pending. Almost always `None` for live traffic.
+    /// The replay that must run before `input`, if a history import has left work pending. Almost
+    /// always `None` for live traffic.
     pub fn before(input: Input<'_>, executions: &[Arc<Execution>]) -> Option<Replay> {
         let mut timers = executions.iter().flat_map(|e| &e.timers);
         let mut replay = Replay::default();
@@ -60,8 +65,8 @@ impl Replay {
         Some(replay)
     }
 
-    /// The next overdue turn, given the executions' current states. Timers fire in order of due time, and then
-    /// executions are woken to re-evaluate their conditions.
+    /// The next overdue turn, given the executions' current states. Timers fire in order of due
+    /// time, and then executions are woken to re-evaluate their conditions.
     pub fn next(&mut self, executions: &[Arc<Execution>], now: Time) -> Option<Overdue> {
         let until = self.until.map_or(now, |until| until.min(now));
         let mut all = executions.iter().map(|e| &**e);
@@ -74,7 +79,8 @@ impl Replay {
             self.fired.push((ExecutionKey::of(state), state.next));
             (state, Some(timer.clone()), Moment::replay(until, now))
         } else {
-            // Skip executions with queued inputs: they evaluate their conditions when the queue is released.
+            // Skip executions with queued inputs: they evaluate their conditions when the queue is
+            // released.
             let woken = self.woken.as_mut()?;
             let is_new = |e: &Execution| !woken.iter().any(|key| key.is(e));
             let state = all.find(|e| e.awaits_wake() && !e.has_waiting() && is_new(e))?;

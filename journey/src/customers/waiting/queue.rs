@@ -1,9 +1,9 @@
 //! Chooses the next waiting signal to release, and the runs that get it.
 //!
-//! A run whose entry was queued starts its timers only when the journey is activated, so it lags behind where it would
-//! be without the pause. If its first stage waits a day, and a signal for the second stage arrived after two days, that
-//! signal stays queued until the run gets there. It delays neither other runs, nor a later signal that the run can use
-//! at once.
+//! A run whose entry was queued starts its timers only when the journey is activated, so it lags
+//! behind where it would be without the pause. If its first stage waits a day, and a signal for the
+//! second stage arrived after two days, that signal stays queued until the run gets there. It
+//! delays neither other runs, nor a later signal that the run can use at once.
 
 use super::{Taken, Waiting};
 use crate::customers::customer::Customer;
@@ -30,8 +30,8 @@ impl Queue<'_> {
         self.executions.iter().filter(|e| e.journey == self.journey)
     }
 
-    /// Whether the customer's queue for this journey can be released. Inputs that the executions themselves queued during a hold
-    /// go first, because they may end a run.
+    /// Whether the customer's queue for this journey can be released. Inputs that the executions
+    /// themselves queued during a hold go first, because they may end a run.
     fn is_open(&self) -> bool {
         match self.catalog.state(self.journey) {
             JourneyState::Held => false,
@@ -40,8 +40,9 @@ impl Queue<'_> {
         }
     }
 
-    /// Finds the first queued signal that can be delivered to a run or tried as an entry, and the signals that no run needs any
-    /// more. Returns `None` if the queue is empty or everything in it must keep waiting.
+    /// Finds the first queued signal that can be delivered to a run or tried as an entry, and the
+    /// signals that no run needs any more. Returns `None` if the queue is empty or everything in it
+    /// must keep waiting.
     pub(crate) fn next_step(&self) -> Option<Taken> {
         if !self.is_open() {
             return None;
@@ -55,13 +56,13 @@ impl Queue<'_> {
             return Some(step);
         }
         let (_, live) = catalog.entering(self.journey, &customer.key)?;
-        // For each run: its version, the index of the last signal that `is_urgent` for it (computed on demand), and
-        // whether an earlier signal is staying queued for it.
+        // For each run: its version, the index of the last signal that `is_urgent` for it (computed
+        // on demand), and whether an earlier signal is staying queued for it.
         let mut runs = Vec::from_iter(self.runs().filter_map(|run| {
             Some((run, catalog.version(self.journey, run.version)?, None, false))
         }));
-        // The instance keys of the entry signals that must stay queued. Later signals for those instances stay too, for the runs
-        // that the entries will start.
+        // The instance keys of the entry signals that must stay queued. Later signals for those
+        // instances stay too, for the runs that the entries will start.
         let mut entering: Vec<Option<String>> = Vec::new();
         for (waiting, index) in queue.iter().zip(0..) {
             let instance = instance(&live, customer, waiting);
@@ -74,8 +75,9 @@ impl Queue<'_> {
                 let is_urgent = |w: &&Waiting| {
                     is_urgent(version, customer, run, w) && is_for(version, customer, run, w)
                 };
-                // If a later signal will go to this run now, give it the entry signal too. Left in the queue, the entry
-                // would start a second run, and both would act on the later signal.
+                // If a later signal will go to this run now, give it the entry signal too. Left in
+                // the queue, the entry would start a second run, and both would act on the later
+                // signal.
                 let mut is_overtaken = || {
                     *last_urgent.get_or_insert_with(|| queue.iter().rposition(is_urgent))
                         > Some(index as usize)
@@ -117,8 +119,8 @@ pub fn can_release(
     queue.next_step().is_some()
 }
 
-/// Whether an execution's timers and actions must wait until it has received more of the signals that were queued while its
-/// journey was paused.
+/// Whether an execution's timers and actions must wait until it has received more of the signals
+/// that were queued while its journey was paused.
 pub fn is_catching_up(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -131,11 +133,12 @@ pub fn is_catching_up(
         && (!queue.is_open() || queue.next_step().is_some())
 }
 
-/// When a timer would have been due had the journey not been paused. `arrival` is the arrival time of a queued signal that the
-/// run has not received yet.
+/// When a timer would have been due had the journey not been paused. `arrival` is the arrival time
+/// of a queued signal that the run has not received yet.
 ///
-/// The delay caused by pausing is the visit's processing time minus its event time. The start of the run is used instead for
-/// journey-wide timers, and if the visit's event time is later than `arrival`.
+/// The delay caused by pausing is the visit's processing time minus its event time. The start of
+/// the run is used instead for journey-wide timers, and if the visit's event time is later than
+/// `arrival`.
 pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Time {
     let began = if timer.visit == 0 || arrival < run.visit.began.occurred {
         &run.started
@@ -146,8 +149,9 @@ pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Tim
     timer.due.plus(Span(-delay))
 }
 
-/// Whether a signal must stay queued because it is meant for a later stage: the current stage has no use for it, and had the
-/// journey not been paused, the run would have moved on before the signal arrived.
+/// Whether a signal must stay queued because it is meant for a later stage: the current stage has
+/// no use for it, and had the journey not been paused, the run would have moved on before the
+/// signal arrived.
 pub(crate) fn is_early(
     version: &Compiled,
     customer: &Customer,
@@ -175,14 +179,15 @@ pub(crate) fn is_early(
         && !is_used(version, customer, run, waiting)
 }
 
-/// Whether the run can use a signal now, so that it may overtake queued signals that are meant for a later stage. An entry signal
-/// qualifies only if a transition or exit rule also names its type.
+/// Whether the run can use a signal now, so that it may overtake queued signals that are meant for
+/// a later stage. An entry signal qualifies only if a transition or exit rule also names its type.
 fn is_urgent(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
     (waiting.entry.is_none() || version.moves_on(&waiting.signal.kind))
         && is_used(version, customer, run, waiting)
 }
 
-/// Whether a signal would move a run now, count towards a trigger of its stage, or only supply facts.
+/// Whether a signal would move a run now, count towards a trigger of its stage, or only supply
+/// facts.
 fn is_used(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
     let kind = &waiting.signal.kind;
     if !version.listens.contains(kind) {

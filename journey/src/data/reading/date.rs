@@ -1,4 +1,5 @@
-//! Reads a date in the forms that other systems store it. Anything ambiguous, such as `05/06/1990`, is not a date.
+//! Reads a date in the forms that other systems store it. Anything ambiguous, such as `05/06/1990`,
+//! is not a date.
 
 use super::spelled;
 use super::zone::{ZONES, instant};
@@ -18,7 +19,8 @@ pub const DATE_FORMS: &str = "store dates as 1990-05-17, 1990/05/17, 17.05.1990,
 const LEAP_YEAR: i16 = 2000;
 /// Smaller numbers are more likely days, years or spreadsheet dates than Unix times.
 const MIN_UNIX: u64 = 100_000;
-/// Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones are in milliseconds.
+/// Unix times below this are in seconds, which covers the years 1811 to 2128. Larger ones are in
+/// milliseconds.
 const MAX_UNIX_SECONDS: u64 = 5_000_000_000;
 /// The end of the year 9999 in Unix seconds, in any zone.
 const LAST_SECOND: u64 = 253_402_400_000;
@@ -73,12 +75,14 @@ pub struct StoredDate {
 }
 
 impl StoredDate {
-    /// The calendar day, if the time is exactly midnight, which is how many systems store a plain date.
+    /// The calendar day, if the time is exactly midnight, which is how many systems store a plain
+    /// date.
     pub fn day(&self) -> Option<Date> {
         (self.local.time() == civil::Time::midnight()).then(|| self.local.date())
     }
 
-    /// Converts the date to an instant. A local time is in `zone`, and a day stands for its first instant there.
+    /// Converts the date to an instant. A local time is in `zone`, and a day stands for its first
+    /// instant there.
     ///
     /// # Errors
     /// The date has no year, or is out of range.
@@ -113,8 +117,8 @@ impl StoredDate {
         }
     }
 
-    /// Applies a parsed UTC offset. A time with its own zone or a non-zero offset keeps its written day, and is not
-    /// converted to `zone`.
+    /// Applies a parsed UTC offset. A time with its own zone or a non-zero offset keeps its written
+    /// day, and is not converted to `zone`.
     fn at_offset(self, offset: Option<Offset>, zone: &TimeZone) -> Option<StoredDate> {
         let Some(offset) = offset else {
             return Some(self);
@@ -127,8 +131,8 @@ impl StoredDate {
         Some(StoredDate::of_instant(instant, own))
     }
 
-    /// Converts a UTC instant to local time in `zone`. Exactly midnight stays in UTC, because it usually means a plain
-    /// date.
+    /// Converts a UTC instant to local time in `zone`. Exactly midnight stays in UTC, because it
+    /// usually means a plain date.
     fn utc(time: Time, zone: &TimeZone) -> Option<StoredDate> {
         let instant = Timestamp::from_microsecond(time.0).ok()?;
         let is_day = Offset::UTC.to_datetime(instant).time() == civil::Time::midnight();
@@ -137,7 +141,8 @@ impl StoredDate {
     }
 }
 
-/// Reads a date in any supported form. A UTC time is converted to `zone`, unless it is exactly midnight.
+/// Reads a date in any supported form. A UTC time is converted to `zone`, unless it is exactly
+/// midnight.
 ///
 /// # Errors
 /// The value is not a date, or is ambiguous.
@@ -156,7 +161,8 @@ pub fn date(value: &Value, zone: &TimeZone) -> Result<StoredDate, Unreadable> {
     }
 }
 
-/// Reads ISO 8601 only, for the times that authors write in definitions. A local time or a day is in `zone`.
+/// Reads ISO 8601 only, for the times that authors write in definitions. A local time or a day is
+/// in `zone`.
 pub fn iso_time(text: &str, zone: &TimeZone) -> Option<Time> {
     let local = || from_iso(&Pieces::parse(text).ok()?, zone)?.time(zone).ok();
     Time::parse(text).ok().or_else(local)
@@ -173,9 +179,9 @@ pub(super) fn in_digits(value: &Value, zone: &TimeZone) -> Option<StoredDate> {
     }
 }
 
-/// Whether a number that would read as a Unix time before 1979 is probably something else, such as `31122027`,
-/// `202703050930` or a huge number of seconds that means "never". Real dates that old, such as birthdays, are midnight
-/// in some time zone, and therefore multiples of 15 minutes.
+/// Whether a number that would read as a Unix time before 1979 is probably something else, such as
+/// `31122027`, `202703050930` or a huge number of seconds that means "never". Real dates that old,
+/// such as birthdays, are midnight in some time zone, and therefore multiples of 15 minutes.
 pub(super) fn is_implausible(number: i64) -> bool {
     match number.unsigned_abs() {
         _ if is_compact_day(number) => false,

@@ -1,4 +1,5 @@
-//! Reads time zones. Their rules are compiled into the program, so that every node computes the same instants.
+//! Reads time zones. Their rules are compiled into the program, so that every node computes the
+//! same instants.
 
 use crate::customers::address::is_blank;
 use crate::customers::customer::Customer;
@@ -26,7 +27,8 @@ pub fn customer_zone(customer: &Customer) -> Option<TimeZone> {
     zone_or_offset(&zone_attribute(customer)?.1.to_text()).ok()
 }
 
-/// The attributes that `customer.NAME` may read: `name` itself and, for `time_zone`, also `timezone`.
+/// The attributes that `customer.NAME` may read: `name` itself and, for `time_zone`, also
+/// `timezone`.
 pub(crate) fn sources_of(name: &str) -> impl Iterator<Item = &str> {
     let [usual, other] = ZONE_ATTRIBUTES;
     std::iter::once(name).chain((name == usual).then_some(other))
@@ -71,21 +73,22 @@ pub fn zone(name: &str) -> Result<TimeZone, String> {
     })
 }
 
-/// Converts a local time to an instant. A time that daylight saving skips becomes the next valid instant, and a
-/// repeated time means its first occurrence. Returns `None` if it is out of range.
+/// Converts a local time to an instant. A time that daylight saving skips becomes the next valid
+/// instant, and a repeated time means its first occurrence. Returns `None` if it is out of range.
 pub fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = precise_instant(local, zone).ok()?;
     Some(Time(timestamp.as_microsecond()))
 }
 
-/// Like [`instant`], but a skipped time moves forward by the length of the gap, so 02:30 becomes 03:30 instead of 03:00.
-/// Broadcasts, date entries and quiet hours follow this rule.
+/// Like [`instant`], but a skipped time moves forward by the length of the gap, so 02:30 becomes
+/// 03:30 instead of 03:00. Broadcasts, date entries and quiet hours follow this rule.
 pub(crate) fn shifted_instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = zone.to_timestamp(local).ok()?;
     Some(Time(timestamp.as_microsecond()))
 }
 
-/// Like [`shifted_instant`], but a repeated time means its second occurrence once the first has passed.
+/// Like [`shifted_instant`], but a repeated time means its second occurrence once the first has
+/// passed.
 pub(crate) fn upcoming_instant(local: DateTime, zone: &TimeZone, now: Time) -> Option<Time> {
     let first = shifted_instant(local, zone)?;
     if first > now {
@@ -104,8 +107,8 @@ pub fn precise_instant(local: DateTime, zone: &TimeZone) -> Result<jiff::Timesta
     match ambiguous.offset() {
         AmbiguousOffset::Unambiguous { offset } => offset.to_timestamp(local),
         AmbiguousOffset::Fold { before, .. } => before.to_timestamp(local),
-        // Applying the later offset gives an instant just before the clocks change, so the next transition is the end
-        // of the gap.
+        // Applying the later offset gives an instant just before the clocks change, so the next
+        // transition is the end of the gap.
         AmbiguousOffset::Gap { after, .. } => after.to_timestamp(local).map(|before| {
             zone.following(before).next().map_or(before, |change| change.timestamp())
         }),

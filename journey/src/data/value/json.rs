@@ -35,8 +35,8 @@ fn has_huge_double(value: &Value) -> bool {
     }
 }
 
-/// Finds the first integer that does not fit in `i64`. This scans the text, because the parser silently turns integers beyond
-/// `u64` into doubles.
+/// Finds the first integer that does not fit in `i64`. This scans the text, because the parser
+/// silently turns integers beyond `u64` into doubles.
 fn too_large(text: &str) -> Option<&str> {
     let bytes = text.as_bytes();
     let mut i = 0;
@@ -152,7 +152,8 @@ impl<'de> Visitor<'de> for Level {
 }
 
 impl<'de> Deserialize<'de> for Value {
-    /// Reads any self-describing format. Unlike [`Value::from_json`], this does not reject every integer beyond 64 bits.
+    /// Reads any self-describing format. Unlike [`Value::from_json`], this does not reject every
+    /// integer beyond 64 bits.
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Value, D::Error> {
         from.deserialize_any(Level(0))
     }
@@ -257,7 +258,8 @@ mod tests {
         }
     }
 
-    /// Without serde_json's `float_roundtrip` feature, the first number is off by one in its last bit.
+    /// Without serde_json's `float_roundtrip` feature, the first number is off by one in its last
+    /// bit.
     #[test]
     fn doubles_round_trip_exactly() {
         let table = [

@@ -1,4 +1,5 @@
-//! Handles the result of an attempt at an action. A failure never undoes the move that created the action.
+//! Handles the result of an attempt at an action. A failure never undoes the move that created the
+//! action.
 
 use super::{AttemptResult, DecisionBuilder};
 use crate::data::signal::Signal;
@@ -51,8 +52,8 @@ impl DecisionBuilder<'_> {
             }
             AttemptResult::Done { detail } => (ActionOutcome::Done { detail }, "done"),
             AttemptResult::Completed { detail, result } => {
-                // An email's result describes its delivery. It goes in the message record, and is not exposed to the
-                // journey.
+                // An email's result describes its delivery. It goes in the message record, and is
+                // not exposed to the journey.
                 given = (!owed.action.kind.goes_to(Destination::Relay)).then_some(result);
                 (ActionOutcome::Done { detail }, "done")
             }
@@ -85,7 +86,8 @@ impl DecisionBuilder<'_> {
         if let Some(error) = error {
             self.failed(&owed, &error);
         }
-        // Re-evaluate the conditions with the action's result. If the execution is held, `go_on` leaves that until it is resumed.
+        // Re-evaluate the conditions with the action's result. If the execution is held, `go_on`
+        // leaves that until it is resumed.
         if self.unsettled && !self.state.is_ended() {
             self.go_on();
         }

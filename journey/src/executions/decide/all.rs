@@ -1,7 +1,9 @@
-//! Matches signals to the entries of an `all` trigger. Each signal satisfies one entry, whatever the order of arrival.
+//! Matches signals to the entries of an `all` trigger. Each signal satisfies one entry, whatever
+//! the order of arrival.
 //!
-//! A signal can fit several entries of one type, and a later signal may fit only the entry that it was given. The
-//! execution therefore notes which entries each counted signal fits, and reassigns them as needed (bipartite matching).
+//! A signal can fit several entries of one type, and a later signal may fit only the entry that it
+//! was given. The execution therefore notes which entries each counted signal fits, and reassigns
+//! them as needed (bipartite matching).
 
 use super::{DecisionBuilder, EvaluationFailed};
 use crate::data::signal::Signal;
@@ -9,7 +11,8 @@ use crate::executions::event::EventKind;
 use crate::executions::notes::Progress;
 use crate::language::compiled::Transition;
 
-/// A bit set of the entries in an `all` list, which has at most [`crate::language::compile::MAX_LISTED`].
+/// A bit set of the entries in an `all` list, which has at most
+/// [`crate::language::compile::MAX_LISTED`].
 type Entries = u64;
 
 fn bit(entry: usize) -> Entries {
@@ -34,8 +37,9 @@ impl DecisionBuilder<'_> {
         Ok(fitting)
     }
 
-    /// Returns the entry that a signal newly satisfies, given the entries that it fits. If the trigger lists a type
-    /// twice, also returns an event that records what each signal fits, so that they can be reassigned later.
+    /// Returns the entry that a signal newly satisfies, given the entries that it fits. If the
+    /// trigger lists a type twice, also returns an event that records what each signal fits, so
+    /// that they can be reassigned later.
     pub(super) fn satisfy_entry(
         &self,
         transition: &Transition,
@@ -52,15 +56,15 @@ impl DecisionBuilder<'_> {
             .collect();
         let satisfied = signals.iter().fold(0, |all, one| all | one);
         if let Some(Progress::Matched(noted)) = self.state.progress(&transition.place) {
-            // `noted` may be left over from an earlier visit. That is harmless: `signals` is empty until this visit's first
-            // match, which overwrites the stored value.
+            // `noted` may be left over from an earlier visit. That is harmless: `signals` is empty
+            // until this visit's first match, which overwrites the stored value.
             for (signal, noted) in signals.iter_mut().zip(noted) {
                 *signal = noted;
             }
         }
         signals.push(fitting);
-        // Fill the entries that have a condition first, so that `why` lists the least restrictive ones as still
-        // missing.
+        // Fill the entries that have a condition first, so that `why` lists the least restrictive
+        // ones as still missing.
         let mut order: Vec<usize> = (0..kinds.len()).collect();
         order.sort_by_key(|entry| transition.trigger.filter(*entry).is_none());
         let entry = newly_satisfied(&signals, satisfied, &order);

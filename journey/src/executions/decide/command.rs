@@ -1,5 +1,5 @@
-//! Operators' commands, such as override, hold, resume and stop. They are the only inputs that can be refused. Commands for
-//! failed actions are in `failed`.
+//! Operators' commands, such as override, hold, resume and stop. They are the only inputs that can
+//! be refused. Commands for failed actions are in `failed`.
 
 use super::moves::MoveContext;
 use super::{Command, CommandKind, DecisionBuilder, Refusal};
@@ -104,8 +104,8 @@ impl DecisionBuilder<'_> {
             return Err(Refusal::new("it is not held: only a held execution can be resumed"));
         }
         self.emit(EventKind::Resumed { actor: by.actor, reason: by.reason });
-        // Re-evaluate the conditions, which may have become true during the hold. If inputs are queued, `go_on` leaves that until
-        // the last one is released.
+        // Re-evaluate the conditions, which may have become true during the hold. If inputs are
+        // queued, `go_on` leaves that until the last one is released.
         self.go_on();
         Ok(())
     }

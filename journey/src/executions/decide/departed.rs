@@ -1,5 +1,5 @@
-//! Applies `exit: leaves`, without running any actions, when a customer has [left an audience without a
-//! notice](crate::customers::audience::Departure).
+//! Applies `exit: leaves`, without running any actions, when a customer has [left an audience
+//! without a notice](crate::customers::audience::Departure).
 
 use super::DecisionBuilder;
 use crate::customers::audience::{Departure, DepartureKind};
@@ -7,8 +7,8 @@ use crate::executions::event::EventKind;
 use crate::executions::execution::{Execution, Status};
 use crate::executions::split::CONVERTED;
 
-/// A snapshot of the decision at the point where the execution must exit. Evaluation continues, but is rolled back to
-/// here at the end.
+/// A snapshot of the decision at the point where the execution must exit. Evaluation continues, but
+/// is rolled back to here at the end.
 pub(super) struct QuietExit {
     state: Execution,
     events: usize,
@@ -17,7 +17,8 @@ pub(super) struct QuietExit {
 }
 
 impl DecisionBuilder<'_> {
-    /// Takes a [`QuietExit`] snapshot if the execution is about to move or act, but its customer has left the audience.
+    /// Takes a [`QuietExit`] snapshot if the execution is about to move or act, but its customer
+    /// has left the audience.
     pub(super) fn check_departures(&mut self, next: &EventKind) {
         let acts = matches!(
             next,
@@ -29,7 +30,8 @@ impl DecisionBuilder<'_> {
         if acts && self.quiet_exit.is_none() {
             self.quiet_exit = self.find_exit(|departure| match departure.kind {
                 DepartureKind::Settling => false,
-                // A signal that was queued during a hold, before the customer left, still takes effect.
+                // A signal that was queued during a hold, before the customer left, still takes
+                // effect.
                 DepartureKind::Settled => {
                     self.occurred > departure.at
                         || !self.events.iter().any(|e| e.what == EventKind::SignalTaken)
@@ -39,8 +41,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Rolls back to the [`QuietExit`] snapshot and ends the execution. Without a snapshot, ends it only if a
-    /// departure's `settle` period has passed.
+    /// Rolls back to the [`QuietExit`] snapshot and ends the execution. Without a snapshot, ends it
+    /// only if a departure's `settle` period has passed.
     pub(super) fn exit_if_departed(&mut self) {
         let marked = self.quiet_exit.take();
         let is_due = |d: &Departure| d.kind == DepartureKind::Settled && !self.must_wait();
@@ -48,7 +50,8 @@ impl DecisionBuilder<'_> {
             return;
         };
         self.events.truncate(exit.events);
-        // If an edit to the audience removed the customer, the run counts as timed out, and never as a conversion.
+        // If an edit to the audience removed the customer, the run counts as timed out, and never
+        // as a conversion.
         (self.state, self.by_timer) = (exit.state, exit.is_redefined);
         let outcome = exit.outcome.filter(|outcome| !exit.is_redefined || outcome != CONVERTED);
         self.cancel_tasks();

@@ -35,7 +35,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has a newer value.
+    /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has
+    /// a newer value.
     pub(super) fn take_early(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         let customer = self.customer;
@@ -57,8 +58,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Recomputes the variables that read `customer` but not `signal`, since the customer can change without this
-    /// execution receiving a signal.
+    /// Recomputes the variables that read `customer` but not `signal`, since the customer can
+    /// change without this execution receiving a signal.
     pub(super) fn take_customer(&mut self) {
         let compiled = self.compiled;
         for variable in &compiled.variables {
@@ -88,8 +89,8 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
-        // A late signal must not overwrite a value copied from a newer one. Accumulators, which read `vars`, are exempt
-        // because they must count every signal.
+        // A late signal must not overwrite a value copied from a newer one. Accumulators, which
+        // read `vars`, are exempt because they must count every signal.
         let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
@@ -155,8 +156,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Checks that a new or replacement value is neither too deep nor too large. Every value from a signal or an expression
-    /// passes this check before it is put in an event.
+    /// Checks that a new or replacement value is neither too deep nor too large. Every value from a
+    /// signal or an expression passes this check before it is put in an event.
     pub(super) fn room(
         &self,
         name: &str,

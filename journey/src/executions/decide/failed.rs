@@ -1,5 +1,5 @@
-//! Manually retries or skips an action that has failed or is waiting for an automatic retry. Both also work on an ended
-//! execution, where they cause no move.
+//! Manually retries or skips an action that has failed or is waiting for an automatic retry. Both
+//! also work on an ended execution, where they cause no move.
 
 use super::render::status_path;
 use super::{DecisionBuilder, Refusal};
@@ -49,7 +49,8 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Retries or skips each failed action, oldest first. One that still cannot be rendered does not hold up the others.
+    /// Retries or skips each failed action, oldest first. One that still cannot be rendered does
+    /// not hold up the others.
     pub(super) fn each_failed(
         &mut self,
         settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
@@ -88,8 +89,9 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Marks an action that is waiting for a retry as failed, so that it can be retried or skipped manually. With `untried`,
-    /// this includes one that has not been attempted yet, for example because its endpoint is down.
+    /// Marks an action that is waiting for a retry as failed, so that it can be retried or skipped
+    /// manually. With `untried`, this includes one that has not been attempted yet, for example
+    /// because its endpoint is down.
     fn give_up(&mut self, number: u64, by: &By, untried: bool) {
         let waits = |o: &&Owed| o.number == number && (untried || o.next.is_some());
         if let Some(attempt) = self.state.owed.iter().find(waits).map(|o| o.attempts) {
@@ -123,7 +125,8 @@ impl DecisionBuilder<'_> {
         }))
     }
 
-    /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the conditions.
+    /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the
+    /// conditions.
     fn tell(&mut self, failed: &Failed, status: &str) {
         let Some(name) = failed.action.awaited.as_ref().filter(|_| !self.state.is_ended()) else {
             return;

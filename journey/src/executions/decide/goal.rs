@@ -1,4 +1,5 @@
-//! Records when an execution reaches its journey's goal, and credits the experiments that it takes part in.
+//! Records when an execution reaches its journey's goal, and credits the experiments that it takes
+//! part in.
 
 use super::DecisionBuilder;
 use crate::customers::adoption::Milestone;
@@ -10,7 +11,8 @@ use crate::feature::Feature;
 use crate::language::compiled::Compiled;
 
 impl DecisionBuilder<'_> {
-    /// Records the goals reached by arriving in the current stage. Like all reporting, this uses event time.
+    /// Records the goals reached by arriving in the current stage. Like all reporting, this uses
+    /// event time.
     pub(super) fn reach_goals(&mut self, signal: Option<&Signal>) {
         let Some(here) = self.stage() else { return };
         let compiled = self.compiled;
@@ -21,8 +23,8 @@ impl DecisionBuilder<'_> {
             let within = goal.within.as_ref().is_none_or(|wait| {
                 let from = self.state.started.occurred;
                 let due = wait.due(from, &compiled.base, &self.scope(signal));
-                // If the end of the window cannot be computed, the goal counts as reached in time, as it does in
-                // experiments.
+                // If the end of the window cannot be computed, the goal counts as reached in time,
+                // as it does in experiments.
                 due.map_or(self.has(Feature::GoalTiming), |due| self.occurred <= due)
             });
             let stage = (self.has(Feature::ExperimentGoals)).then(|| here.name.clone());
@@ -31,7 +33,8 @@ impl DecisionBuilder<'_> {
         self.credit_reaching(Some(&here.name));
     }
 
-    /// Counts a success in each experiment whose goal is `stage`, or a conversion if `stage` is `None`.
+    /// Counts a success in each experiment whose goal is `stage`, or a conversion if `stage` is
+    /// `None`.
     pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
         let occurred = self.occurred;
         let has_start = self.has(Feature::Corrections);
@@ -41,8 +44,8 @@ impl DecisionBuilder<'_> {
         });
     }
 
-    /// After a merge, counts a success in each experiment whose goal another of the customer's runs has reached since
-    /// the split.
+    /// After a merge, counts a success in each experiment whose goal another of the customer's runs
+    /// has reached since the split.
     pub(super) fn credit_milestones(&mut self, milestones: &[Milestone]) {
         self.credit(|target| {
             milestones
@@ -63,7 +66,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// What counts as a success in an experiment under `version`: the goal's stage, and its time window starting at `from`.
+    /// What counts as a success in an experiment under `version`: the goal's stage, and its time
+    /// window starting at `from`.
     pub(super) fn target(&self, version: &Compiled, from: Time, signal: Option<&Signal>) -> Target {
         let goal = version.goal.as_ref();
         let due = goal
@@ -72,7 +76,8 @@ impl DecisionBuilder<'_> {
         Target {
             stage: goal.map(|goal| version.stages[goal.stage].name.clone()),
             from,
-            // If the end of the window cannot be computed, leave it open rather than miss a success.
+            // If the end of the window cannot be computed, leave it open rather than miss a
+            // success.
             until: due.and_then(Result::ok),
         }
     }

@@ -1,7 +1,9 @@
-//! Processes imported history. The clock is set back to the signal's event time, and every action is skipped.
+//! Processes imported history. The clock is set back to the signal's event time, and every action
+//! is skipped.
 //!
-//! A timer that history arms with a due time in the past is a *replay timer* ([`Timer::replay_at`]). The scheduler leaves
-//! it alone. The caller fires it with [`super::Moment::replay`], before the customer's next signal or after their last one.
+//! A timer that history arms with a due time in the past is a *replay timer*
+//! ([`Timer::replay_at`]). The scheduler leaves it alone. The caller fires it with
+//! [`super::Moment::replay`], before the customer's next signal or after their last one.
 
 use super::render::status_path;
 use super::{AttemptResult, DecisionBuilder};
@@ -24,8 +26,8 @@ pub(super) struct Replay {
     pub now: Time,
     /// How far the import has got: no more signals will arrive from before this time.
     pub until: Time,
-    /// Whether the imported input is being released after a hold. The import may have ended by now and would never fire new
-    /// overdue timers, so they join the hold's queue instead.
+    /// Whether the imported input is being released after a hold. The import may have ended by now
+    /// and would never fire new overdue timers, so they join the hold's queue instead.
     pub releasing: bool,
 }
 
@@ -56,7 +58,8 @@ impl DecisionBuilder<'_> {
             self.count_after(timer, replay.until);
             return;
         }
-        // Reaching the visit limit suggests a loop of timed transitions. Skip ahead to `replay.until`, as after a long outage.
+        // Reaching the visit limit suggests a loop of timed transitions. Skip ahead to
+        // `replay.until`, as after a long outage.
         self.rewind(replay.until.max(began), replay);
         let message = format!(
             "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
@@ -66,7 +69,8 @@ impl DecisionBuilder<'_> {
         if timer.due > began {
             self.fire(timer);
         } else {
-            // The timer has no delay, so firing it could loop forever. Remove it without taking its transition.
+            // The timer has no delay, so firing it could loop forever. Remove it without taking its
+            // transition.
             self.emit(EventKind::TimerFired {
                 visit: timer.visit,
                 place: timer.place.clone(),
@@ -80,8 +84,9 @@ impl DecisionBuilder<'_> {
         self.replay.is_some() && self.occurred < self.state.started.occurred
     }
 
-    /// Records that imported history has changed the customer. A later row may change them again, so conditions are not evaluated
-    /// until the import sends `Input::Wake` or a live input arrives.
+    /// Records that imported history has changed the customer. A later row may change them again,
+    /// so conditions are not evaluated until the import sends `Input::Wake` or a live input
+    /// arrives.
     pub(super) fn leave_wake(&mut self) {
         let is_concerned =
             self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();
@@ -90,7 +95,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Clears the marker set by `leave_wake`, if the input is live. Returns whether it was set; the caller must then evaluate the conditions.
+    /// Clears the marker set by `leave_wake`, if the input is live. Returns whether it was set; the
+    /// caller must then evaluate the conditions.
     pub(super) fn take_wake(&mut self) -> bool {
         let wakes = self.replay.is_none() && self.state.awaits_wake();
         if wakes {
@@ -99,7 +105,8 @@ impl DecisionBuilder<'_> {
         wakes
     }
 
-    /// Refuses an imported signal that happened before this execution started. Returns whether it did.
+    /// Refuses an imported signal that happened before this execution started. Returns whether it
+    /// did.
     pub(super) fn refuse_if_before_start(&mut self, signal: &Signal) -> bool {
         let started = self.state.started.occurred;
         if !self.is_before_start() {
@@ -114,15 +121,16 @@ impl DecisionBuilder<'_> {
         true
     }
 
-    /// Settles every action of this decision as skipped, and follows the transitions that wait for those results.
+    /// Settles every action of this decision as skipped, and follows the transitions that wait for
+    /// those results.
     pub(super) fn skip_actions(&mut self) {
         let first = self.events.first().map_or(u64::MAX, |event| event.number);
         let mut results = 0;
         while let Some(owed) = self.state.owed.iter().find(|o| o.number >= first) {
             let action = owed.number;
             let reason = HISTORY_IMPORT.to_owned();
-            // Stop reacting to results at the limit, or a journey that repeats an action until it succeeds would loop
-            // forever.
+            // Stop reacting to results at the limit, or a journey that repeats an action until it
+            // succeeds would loop forever.
             if owed.action.awaited.is_none() || results >= limits::MOVES_IN_A_ROW {
                 self.emit(EventKind::Settled {
                     action,
@@ -133,15 +141,16 @@ impl DecisionBuilder<'_> {
             }
             results += 1;
             self.action_result(action, 1, AttemptResult::Skipped { reason });
-            // Move now, even if signals are queued. Otherwise a queued live signal would trigger the move, and its
-            // actions would really be sent.
+            // Move now, even if signals are queued. Otherwise a queued live signal would trigger
+            // the move, and its actions would really be sent.
             if self.unsettled && !self.state.is_ended() {
                 self.settle(None);
             }
         }
     }
 
-    /// Raises an incident if the current stage waits for the result of a skipped action. Leaving the stage clears it.
+    /// Raises an incident if the current stage waits for the result of a skipped action. Leaving
+    /// the stage clears it.
     pub(super) fn report_missing_result(&mut self) {
         if self.state.is_ended() || self.state.incident.is_some() {
             return;

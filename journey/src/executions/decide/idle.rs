@@ -1,10 +1,10 @@
-//! Restarts `idle` triggers. A trigger fires only if the customer's last activity is a whole period old, and otherwise
-//! waits from that time.
+//! Restarts `idle` triggers. A trigger fires only if the customer's last activity is a whole period
+//! old, and otherwise waits from that time.
 //!
-//! The time of the last activity comes from the customer's [`Activity`] summary, which cannot apply a `where` or
-//! instance key that reads more than the signal. In that case the execution tests the signals that it receives, and
-//! assumes that any it missed were activity. A late message does less harm than telling an active customer that they
-//! have gone quiet.
+//! The time of the last activity comes from the customer's [`Activity`] summary, which cannot apply
+//! a `where` or instance key that reads more than the signal. In that case the execution tests the
+//! signals that it receives, and assumes that any it missed were activity. A late message does less
+//! harm than telling an active customer that they have gone quiet.
 
 use super::DecisionBuilder;
 use crate::customers::activity::{Activity, LastActive};
@@ -39,7 +39,8 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Restarts an `idle` trigger from the signal's event time, if the signal counts as activity for it.
+    /// Restarts an `idle` trigger from the signal's event time, if the signal counts as activity
+    /// for it.
     pub(super) fn observe_activity(&mut self, way: &Transition, signal: &Signal) {
         if !way.is_restarted_by(&signal.kind) {
             return;
@@ -48,8 +49,8 @@ impl<'a> DecisionBuilder<'a> {
         if time < idle::since(&self.state, &way.place) {
             return;
         }
-        // A `where` that cannot be evaluated raises an incident. The signal still counts, because the customer may well
-        // have been active.
+        // A `where` that cannot be evaluated raises an incident. The signal still counts, because
+        // the customer may well have been active.
         let tests = [way.where_.as_ref(), None];
         if self.holds(&way.place, Some(signal), tests).unwrap_or(true) {
             self.restart(way, time);
@@ -80,22 +81,23 @@ impl<'a> DecisionBuilder<'a> {
         (self.customer.activity).last_active(self.compiled, way, instance)
     }
 
-    /// Restarts an `idle` trigger from `time`, and returns whether it did. An imported visit whose period had run out by `time`
-    /// is not restarted. Otherwise, after importing last year's abandoned carts, one page view today would schedule a reminder
-    /// for each.
+    /// Restarts an `idle` trigger from `time`, and returns whether it did. An imported visit whose
+    /// period had run out by `time` is not restarted. Otherwise, after importing last year's
+    /// abandoned carts, one page view today would schedule a reminder for each.
     fn count(&mut self, way: &Transition, time: Option<Time>) -> bool {
         let was_over = overdue_since(&self.state, way).is_some_and(|due| Some(due) <= time);
         !was_over && self.restart_if_later(way, time)
     }
 
-    /// Restarts an `idle` trigger if the customer has been active since its period began. Returns whether it did.
+    /// Restarts an `idle` trigger if the customer has been active since its period began. Returns
+    /// whether it did.
     pub(super) fn wait_from_activity(&mut self, way: &Transition) -> bool {
         self.count(way, self.last_active(way).certain)
             || self.restart_if_later(way, self.active_until(way))
     }
 
-    /// For a timer that imported history left overdue, the time of the last signal before the customer was first idle
-    /// for a whole period.
+    /// For a timer that imported history left overdue, the time of the last signal before the
+    /// customer was first idle for a whole period.
     fn active_until(&self, way: &Transition) -> Option<Time> {
         let mut due = overdue_since(&self.state, way)?;
         let mut latest = None;
@@ -110,11 +112,11 @@ impl<'a> DecisionBuilder<'a> {
         latest
     }
 
-    /// Handles an `idle` timer that fired during a history import while its `when` was false, by restarting it from the
-    /// customer's next activity.
+    /// Handles an `idle` timer that fired during a history import while its `when` was false, by
+    /// restarting it from the customer's next activity.
     ///
-    /// The import has only reached `until`. If that activity is later, a row in between may still make `when` true, so the timer
-    /// is instead armed to fire again just after `until`.
+    /// The import has only reached `until`. If that activity is later, a row in between may still
+    /// make `when` true, so the timer is instead armed to fire again just after `until`.
     pub(super) fn count_after(&mut self, timer: &Timer, until: Time) {
         let stays = !self.state.is_ended() && self.state.visit.number == timer.visit;
         let has_fired = self.state.timers.iter().all(|t| t.place != timer.place);
@@ -145,9 +147,9 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Restarts `idle` triggers for activity that this visit never received, because the visit was imported or the
-    /// signals went to the other customer of a merge. `rivals` are that customer's runs of the same instance, with
-    /// their versions.
+    /// Restarts `idle` triggers for activity that this visit never received, because the visit was
+    /// imported or the signals went to the other customer of a merge. `rivals` are that customer's
+    /// runs of the same instance, with their versions.
     pub(super) fn count_missed(
         &mut self,
         missed: &Activity,
@@ -156,8 +158,9 @@ impl<'a> DecisionBuilder<'a> {
         for way in self.idle_transitions() {
             let instance = self.state.instance.as_deref();
             let last = missed.last_active(self.compiled, way, instance);
-            // If the other customer's run has the same trigger, use the last activity that it recorded. It tested each signal
-            // against `where`, so it is more precise than the activity summary.
+            // If the other customer's run has the same trigger, use the last activity that it
+            // recorded. It tested each signal against `where`, so it is more precise than the
+            // activity summary.
             let checked = rivals.iter().filter_map(|(rival, version)| {
                 let same = stage_named(version, &rival.visit.stage)?
                     .transitions
@@ -173,8 +176,8 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Counts the signal that causes a merge as activity in advance. It is processed just after the merge, by which
-    /// time an `idle` trigger that is already due could have fired.
+    /// Counts the signal that causes a merge as activity in advance. It is processed just after the
+    /// merge, by which time an `idle` trigger that is already due could have fired.
     pub(super) fn count_imminent(&mut self, kind: &str) {
         for way in self.idle_transitions() {
             let mut timers = self.state.timers.iter();

@@ -1,4 +1,5 @@
-//! Incidents: problems that need a person's attention. An incident ends when its cause is gone, or is cleared manually.
+//! Incidents: problems that need a person's attention. An incident ends when its cause is gone, or
+//! is cleared manually.
 
 use super::{DecisionBuilder, Refusal};
 use crate::data::reason::Reason;
@@ -7,10 +8,11 @@ use crate::executions::execution::{Incident, Owed};
 use crate::feature::Feature;
 use crate::language::place::{Item, Part, Place};
 
-/// The prefix of the message for an action that could not be prepared. Earlier releases read it back from
-/// stored incidents, and test files expect it, so it must not change.
+/// The prefix of the message for an action that could not be prepared. Earlier releases read it
+/// back from stored incidents, and test files expect it, so it must not change.
 pub(super) const NOT_OWED: &str = "action not owed";
-/// The number of consecutive failures after which an action becomes an incident. Retries continue, possibly for days.
+/// The number of consecutive failures after which an action becomes an incident. Retries continue,
+/// possibly for days.
 const FAILING: u32 = 8;
 
 /// The cause of an incident, which determines when it ends.
@@ -18,14 +20,16 @@ const FAILING: u32 = 8;
 enum Cause<'a> {
     /// An action failed. Ends when the action succeeds or is skipped.
     FailedAction,
-    /// An action or a value was dropped for good, or a decision panicked. Only a person can clear it.
+    /// An action or a value was dropped for good, or a decision panicked. Only a person can clear
+    /// it.
     Loss,
     /// The named variable could not be set. Ends when it gets a value.
     Variable(&'a str),
-    /// An expression could not be evaluated. Ends when it evaluates successfully. Holds the incident's message from the
-    /// expression's source onwards.
+    /// An expression could not be evaluated. Ends when it evaluates successfully. Holds the
+    /// incident's message from the expression's source onwards.
     Expression(&'a str),
-    /// Ends only when the visit or the execution ends, which also clears `Variable` and `Expression` incidents.
+    /// Ends only when the visit or the execution ends, which also clears `Variable` and
+    /// `Expression` incidents.
     Other,
 }
 
@@ -75,7 +79,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Runs after each decision, and clears an incident that no longer matters because its stage or the execution has ended.
+    /// Runs after each decision, and clears an incident that no longer matters because its stage or
+    /// the execution has ended.
     pub(crate) fn clear_outlived(&mut self) {
         let Some(incident) = self.state.incident.as_ref() else {
             return;
@@ -90,8 +95,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// After a migration, clears an incident about an expression or variable of the old version. The incident is raised
-    /// again if the new version has the same problem.
+    /// After a migration, clears an incident about an expression or variable of the old version.
+    /// The incident is raised again if the new version has the same problem.
     pub(super) fn clear_superseded(&mut self) {
         let variables = &self.compiled.variables;
         let about = |incident: &&Incident| match Cause::of(incident) {
@@ -125,7 +130,8 @@ impl DecisionBuilder<'_> {
         });
     }
 
-    /// Clears the incident manually and skips all failed actions, including one that is still being retried.
+    /// Clears the incident manually and skips all failed actions, including one that is still being
+    /// retried.
     pub(super) fn clear_incident(&mut self, by: By) -> Result<(), Refusal> {
         let Some(incident) = self.state.incident.clone() else {
             return Err(Refusal::new("the execution has no incident"));

@@ -1,4 +1,5 @@
-//! Decides what a merge of two customers does to one execution: it ends, or it takes over from the executions that end.
+//! Decides what a merge of two customers does to one execution: it ends, or it takes over from the
+//! executions that end.
 
 mod progress;
 
@@ -24,8 +25,9 @@ use std::collections::BTreeMap;
 /// An execution that a merge ends, in its state before the merge.
 pub(crate) struct Predecessor<'a> {
     pub state: &'a Execution,
-    /// True if the execution ends because a duplicate run survives in its place. False if it ends because the other customer has
-    /// already finished the journey; its data then belongs to that finished case, such as an earlier purchase.
+    /// True if the execution ends because a duplicate run survives in its place. False if it ends
+    /// because the other customer has already finished the journey; its data then belongs to that
+    /// finished case, such as an earlier purchase.
     pub is_rival: bool,
 }
 
@@ -38,19 +40,20 @@ pub(crate) struct Merging<'a> {
     pub milestones: &'a [Milestone],
     /// The other customer's activity, whose signals this execution has not received.
     pub other_side: &'a Activity,
-    /// The type of the signal that causes the merge, if any. That signal is processed after the merge.
+    /// The type of the signal that causes the merge, if any. That signal is processed after the
+    /// merge.
     pub cause: Option<&'a str>,
     pub moment: Moment,
 }
 
 impl Merging<'_> {
-    /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. Its experiment goals are credited here
-    /// only if no surviving execution inherits them.
+    /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. Its
+    /// experiment goals are credited here only if no surviving execution inherits them.
     pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
-        // If an imported row causes the merge, the run ends at the row's time, unless it started after that. Its open tasks are
-        // cancelled now in either case.
+        // If an imported row causes the merge, the run ends at the row's time, unless it started
+        // after that. Its open tasks are cancelled now in either case.
         if deciding.is_before_start() || !deciding.has(Feature::Corrections) {
             deciding.at = self.moment.at;
         }
@@ -66,7 +69,8 @@ impl Merging<'_> {
         deciding.finish()
     }
 
-    /// Lets an execution inherit from the executions that the merge ends, and then try its conditions on the merged customer.
+    /// Lets an execution inherit from the executions that the merge ends, and then try its
+    /// conditions on the merged customer.
     pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
@@ -117,8 +121,9 @@ impl DecisionBuilder<'_> {
                 patterns = self.inherit_progress(state, version);
             }
         }
-        // If `other` ends because the journey was already finished, its older queued signals belong to that finished case, such
-        // as an earlier purchase. Inherit only the signals that occurred after this run began.
+        // If `other` ends because the journey was already finished, its older queued signals belong
+        // to that finished case, such as an earlier purchase. Inherit only the signals that
+        // occurred after this run began.
         let earliest = (!other.is_rival).then_some(self.state.started.occurred);
         let mut signal_times = Vec::new();
         for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
@@ -149,14 +154,14 @@ impl DecisionBuilder<'_> {
         self.emit(EventKind::Inherited(Box::new(inherited)));
     }
 
-    /// Whether `other` and the imported row that causes the merge both predate this run. Such old history must not
-    /// affect this run.
+    /// Whether `other` and the imported row that causes the merge both predate this run. Such old
+    /// history must not affect this run.
     fn is_of_the_past(&self, other: &Execution) -> bool {
         self.is_before_start() && other.started.occurred <= self.occurred
     }
 
-    /// Fills in the goal of an inherited experiment assignment that has none, using the `run` that it came from. Goals were not
-    /// stored below feature level 9.
+    /// Fills in the goal of an inherited experiment assignment that has none, using the `run` that
+    /// it came from. Goals were not stored below feature level 9.
     fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
         let mut assigned = assigned.clone();
         if assigned.target.is_none() {
@@ -173,7 +178,8 @@ impl DecisionBuilder<'_> {
         let compiled = self.compiled;
         let earliest = self.is_of_the_past(other).then_some(self.state.started.occurred);
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
-            // Action results are not inherited, because they belong to the run that performed the action.
+            // Action results are not inherited, because they belong to the run that performed the
+            // action.
             let Some(fact) = other.facts.get(&path).filter(|_| !path.starts_with("action.")) else {
                 continue;
             };

@@ -1,5 +1,5 @@
-//! Decides the migration of one execution. The new version's rules apply, and the old version is used only to interpret
-//! the existing state.
+//! Decides the migration of one execution. The new version's rules apply, and the old version is
+//! used only to interpret the existing state.
 
 mod actions;
 mod notes;
@@ -23,7 +23,8 @@ use timers::Transfer;
 
 pub(crate) use progress::replay_signal;
 
-/// Decides a command to migrate. `filled` comes from a [`crate::executions::migration::Backfill`], if the new version needs one.
+/// Decides a command to migrate. `filled` comes from a [`crate::executions::migration::Backfill`],
+/// if the new version needs one.
 ///
 /// # Errors
 /// The execution cannot continue on the new version, and stays as it is.
@@ -42,7 +43,8 @@ pub fn migrate(
     Ok(deciding.finish())
 }
 
-/// Like [`migrate`], but also fires the timers that would be due immediately, and reports what happens to each timer.
+/// Like [`migrate`], but also fires the timers that would be due immediately, and reports what
+/// happens to each timer.
 pub(crate) fn rehearse(
     versions: Versions<'_>,
     state: &Execution,
@@ -65,7 +67,8 @@ pub(crate) fn rehearse(
 }
 
 impl DecisionBuilder<'_> {
-    /// Puts the execution on the new version, without trying its transitions. `before` is the state before the decision.
+    /// Puts the execution on the new version, without trying its transitions. `before` is the state
+    /// before the decision.
     fn change_version(
         &mut self,
         versions: Versions<'_>,
@@ -109,8 +112,8 @@ impl DecisionBuilder<'_> {
         for (place, message) in transfer.errors {
             self.incident(place, message);
         }
-        // Reminders are always rescheduled, because a timer sends nothing unless its time matches a round of the new
-        // definition.
+        // Reminders are always rescheduled, because a timer sends nothing unless its time matches a
+        // round of the new definition.
         self.arm_reminders();
         let mut changes = timer_changes(before, &self.state, &transfer.places);
         changes.extend(
@@ -159,7 +162,8 @@ impl DecisionBuilder<'_> {
     }
 }
 
-/// Compares the timers before and after a migration. `places` maps the old places of timers to their new ones.
+/// Compares the timers before and after a migration. `places` maps the old places of timers to
+/// their new ones.
 fn timer_changes(
     before: &Execution,
     after: &Execution,

@@ -48,8 +48,8 @@ impl DecisionBuilder<'_> {
         self.owe(&transition.actions, signal);
     }
 
-    /// Performs a move in this order: `leave` actions, the transition's actions, the new visit, `on_move`, timers, `enter`
-    /// actions.
+    /// Performs a move in this order: `leave` actions, the transition's actions, the new visit,
+    /// `on_move`, timers, `enter` actions.
     pub(super) fn go(&mut self, to: usize, cause: Cause, why: MoveContext<'_>) {
         let compiled = self.compiled;
         let Some(stage) = compiled.stages.get(to) else {
@@ -67,8 +67,8 @@ impl DecisionBuilder<'_> {
         self.arrive(why.signal);
     }
 
-    /// Starts a visit: arms timers, runs `enter` actions and records goals, then ends the execution or passes a split if the
-    /// stage says so.
+    /// Starts a visit: arms timers, runs `enter` actions and records goals, then ends the execution
+    /// or passes a split if the stage says so.
     pub(crate) fn arrive(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
         if stage.end.is_none() {
@@ -125,8 +125,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then automatic transitions, then
-    /// timers.
+    /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then
+    /// automatic transitions, then timers.
     pub(super) fn go_on(&mut self) {
         if self.is_still() || self.state.has_waiting() {
             return;
@@ -148,16 +148,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Re-evaluates the conditions if rescheduling has cancelled a timer that was holding back an `otherwise`
-    /// transition.
+    /// Re-evaluates the conditions if rescheduling has cancelled a timer that was holding back an
+    /// `otherwise` transition.
     pub(super) fn settle_if_unsettled(&mut self) {
         if self.unsettled && self.compiled.features.contains(&Feature::Otherwise) {
             self.settle(None);
         }
     }
 
-    /// Takes automatic transitions until none applies. If `signal` made the condition of a completed `all` or
-    /// `sequence` true, that transition's `keep` values and actions can read it.
+    /// Takes automatic transitions until none applies. If `signal` made the condition of a
+    /// completed `all` or `sequence` true, that transition's `keep` values and actions can read it.
     pub(crate) fn settle(&mut self, signal: Option<&Signal>) {
         let mut moves = 0;
         self.unsettled = false;
@@ -338,8 +338,8 @@ impl DecisionBuilder<'_> {
         })
     }
 
-    /// Reschedules the timers whose due times have changed with the facts or the customer. No signal is in scope, so times
-    /// that were read from the visit's first signal are left alone.
+    /// Reschedules the timers whose due times have changed with the facts or the customer. No
+    /// signal is in scope, so times that were read from the visit's first signal are left alone.
     pub(super) fn rearm(&mut self) {
         let compiled = self.compiled;
         self.follow_zones();
@@ -371,8 +371,8 @@ impl DecisionBuilder<'_> {
                         }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
-                    // Don't re-arm an `absent` trigger that has been cancelled or has timed out. If it has `after`, only the
-                    // `after` signal may arm it.
+                    // Don't re-arm an `absent` trigger that has been cancelled or has timed out. If
+                    // it has `after`, only the `after` signal may arm it.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
                         if self.armed(place) || !settled {
@@ -395,7 +395,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Cancels a wait whose date has moved into the past, or has been cleared. A timer that is merely late still fires.
+    /// Cancels a wait whose date has moved into the past, or has been cleared. A timer that is
+    /// merely late still fires.
     fn cancel_wait(&mut self, place: &str, due: Option<Time>) {
         let moved = self
             .state
@@ -441,8 +442,9 @@ impl DecisionBuilder<'_> {
                     timer.due != due && !(timer.waits && self.due_stays),
                     timer.round.saturating_add(1),
                 ),
-                // No timer is armed. If the new due time is in the past, arm one only if it has not already fired in this visit,
-                // which `patterns` records. Journey deadlines have no such record, so they are re-armed only for a future time.
+                // No timer is armed. If the new due time is in the past, arm one only if it has not
+                // already fired in this visit, which `patterns` records. Journey deadlines have no
+                // such record, so they are re-armed only for a future time.
                 None => {
                     (due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)), 1)
                 }
@@ -454,16 +456,16 @@ impl DecisionBuilder<'_> {
 }
 
 impl<'a> DecisionBuilder<'a> {
-    /// Whether a fired trigger is still waiting for its `when`. Conditions are then evaluated even if nothing has changed,
-    /// because earlier releases could miss a condition becoming true.
+    /// Whether a fired trigger is still waiting for its `when`. Conditions are then evaluated even
+    /// if nothing has changed, because earlier releases could miss a condition becoming true.
     pub(super) fn is_left_behind(&self) -> bool {
         let base = &self.compiled.base;
         let scope = self.scope(None);
         self.stage().is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 
-    /// The current stage's first transition whose condition is true, and which has no trigger or one that has already
-    /// fired.
+    /// The current stage's first transition whose condition is true, and which has no trigger or
+    /// one that has already fired.
     fn open_condition(&mut self) -> Result<Option<&'a Transition>, EvaluationFailed> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {
@@ -483,7 +485,8 @@ impl<'a> DecisionBuilder<'a> {
         Ok(otherwise.filter(|_| !all.iter().any(|way| self.is_undecided(way))))
     }
 
-    /// Whether `otherwise` must wait for a transition: its date is scheduled, or it tests a result that is still pending.
+    /// Whether `otherwise` must wait for a transition: its date is scheduled, or it tests a result
+    /// that is still pending.
     fn is_undecided(&self, way: &Transition) -> bool {
         if matches!(way.trigger, Trigger::At(_)) {
             let base = &self.compiled.base;
@@ -492,8 +495,8 @@ impl<'a> DecisionBuilder<'a> {
                 let has_fired = self.state.patterns.contains_key(&way.place);
                 due.is_ok_and(|due| due > self.at || !(has_fired || way.skips(due, self.at)))
             };
-            // Timers are rescheduled after conditions are evaluated, so a date that has only just arrived has no timer yet.
-            // `will_fire` covers that case.
+            // Timers are rescheduled after conditions are evaluated, so a date that has only just
+            // arrived has no timer yet. `will_fire` covers that case.
             if self.armed(&way.place)
                 || matches!(&way.trigger, Trigger::At(time) if will_fire(time))
             {

@@ -11,7 +11,8 @@ use crate::language::compiled::{Action, Body};
 use crate::language::lint::templates;
 use crate::language::outline::assignee;
 
-/// Whether an `on_move` action may describe the latest move, because it reads `execution` or uses a stored template.
+/// Whether an `on_move` action may describe the latest move, because it reads `execution` or uses a
+/// stored template.
 pub(super) fn describes_move(action: &Action) -> bool {
     let has_template = action.kind.goes_to(Destination::Relay)
         && matches!(&action.body, Body::Map(keys) if keys.contains_key("template"));
@@ -20,7 +21,8 @@ pub(super) fn describes_move(action: &Action) -> bool {
 }
 
 impl DecisionBuilder<'_> {
-    /// Records the previous stage and runs the `on_move` actions. Call this right after emitting `Moved`.
+    /// Records the previous stage and runs the `on_move` actions. Call this right after emitting
+    /// `Moved`.
     pub(super) fn announce_move(&mut self, from: &str, signal: Option<&Signal>) {
         let compiled = self.compiled;
         if compiled.features.contains(&Feature::Owners) {

@@ -1,4 +1,5 @@
-//! After a hold ends, the signals and timers that waited are taken one at a time, in the order in which they arrived.
+//! After a hold ends, the signals and timers that waited are taken one at a time, in the order in
+//! which they arrived.
 
 use super::history::Replay;
 use super::{DecisionBuilder, Moment};
@@ -9,7 +10,8 @@ use crate::executions::execution::{Execution, Timer, TimerKind};
 use crate::executions::owed::{first_overdue, next_replay, owes_release};
 use crate::language::compiled::Compiled;
 
-/// The state that an execution would reach if all its queued signals and timers were processed at `now`.
+/// The state that an execution would reach if all its queued signals and timers were processed at
+/// `now`.
 pub fn after_backlog(
     compiled: &Compiled,
     state: &Execution,
@@ -28,7 +30,8 @@ pub fn after_backlog(
 }
 
 impl DecisionBuilder<'_> {
-    /// Processes the first queued signal or timer. Once the queue is empty, re-evaluates the conditions.
+    /// Processes the first queued signal or timer. Once the queue is empty, re-evaluates the
+    /// conditions.
     pub(super) fn release(&mut self) {
         if self.is_still() {
             return;
@@ -42,8 +45,8 @@ impl DecisionBuilder<'_> {
         let timer = self.first_waiting_timer(imported_at);
         let until = imported_at.filter(|_| timer.is_none()).unwrap_or(now);
         let replay = Replay { now, until, releasing: true };
-        // Fire the timers that a history import left overdue only if inputs are queued. Otherwise the import is still running,
-        // and will fire them itself.
+        // Fire the timers that a history import left overdue only if inputs are queued. Otherwise
+        // the import is still running, and will fire them itself.
         let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
         if let Some(overdue) = overdue.cloned() {
             self.replay_timer(&overdue, replay);
@@ -63,14 +66,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// The earliest timer that was queued during a hold and must fire before the first queued signal. If that signal was
-    /// imported, the timer must also have been due by its event time, `imported_at`.
+    /// The earliest timer that was queued during a hold and must fire before the first queued
+    /// signal. If that signal was imported, the timer must also have been due by its event time,
+    /// `imported_at`.
     fn first_waiting_timer(&self, imported_at: Option<Time>) -> Option<Timer> {
         let none = self.state.waiting.is_empty();
         let waiting = self.state.timers.iter();
         waiting
             .filter(|t| t.waits && t.replay_at.is_none() && (none || t.behind == 0))
-            // A reminder lets every waiting signal go first, because one of them may move its date or end the visit.
+            // A reminder lets every waiting signal go first, because one of them may move its date
+            // or end the visit.
             .filter(|t| none || t.kind != TimerKind::Reminder)
             .filter(|t| !self.may_be_restarted(t))
             .filter(|t| imported_at.is_none_or(|at| t.due <= at))

@@ -20,8 +20,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// When a change of date withdraws a pending reminder, the round to send in its place: the latest that is already
-    /// due for the new date.
+    /// When a change of date withdraws a pending reminder, the round to send in its place: the
+    /// latest that is already due for the new date.
     fn replacement(&self, reminder: &Reminder, schedule: &Schedule) -> Option<(Time, u32)> {
         let is_withdrawn = self.replay.is_none()
             && self.at < schedule.expires
@@ -31,7 +31,8 @@ impl DecisionBuilder<'_> {
         due.copied().filter(|_| is_withdrawn)
     }
 
-    /// Schedules the latest overdue round to fire at once, unless it has been sent or the date has passed.
+    /// Schedules the latest overdue round to fire at once, unless it has been sent or the date has
+    /// passed.
     pub(super) fn catch_up(&mut self, reminder: &Reminder, schedule: &Schedule) {
         let sent = reminder.sent(&self.state, schedule.date);
         let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
@@ -41,8 +42,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Sends the round that is due. After an outage or a hold, only the latest of the missed rounds is sent, and none once
-    /// the date has passed.
+    /// Sends the round that is due. After an outage or a hold, only the latest of the missed rounds
+    /// is sent, and none once the date has passed.
     pub(super) fn remind(&mut self, timer: &Timer) {
         let reminders = self.stage().map_or(&[][..], |stage| &stage.reminders);
         let Some(reminder) = reminders.iter().find(|r| r.place == timer.place) else {
@@ -58,8 +59,8 @@ impl DecisionBuilder<'_> {
             if !sent.contains(&round) && self.wants(&reminder.place, reminder.when.as_ref(), round)
             {
                 sent.push(round);
-                // Record the round as sent before creating its actions. `reminder::outdated` withdraws messages that precede this
-                // event, taking them for an earlier round's.
+                // Record the round as sent before creating its actions. `reminder::outdated`
+                // withdraws messages that precede this event, taking them for an earlier round's.
                 self.emit(Progress::Reminded(schedule.date, sent).note(&reminder.place));
                 self.owe_round(&reminder.actions, round);
             }
@@ -111,7 +112,8 @@ impl DecisionBuilder<'_> {
     ) {
         let visit = self.state.visit.number;
         let place = &reminder.place;
-        // Use the real time even while importing history, because only rounds that are still in the future can be sent.
+        // Use the real time even while importing history, because only rounds that are still in the
+        // future can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
         let armed = self
             .state

@@ -1,4 +1,5 @@
-//! Renders actions when they are decided, so that every attempt sends the same bytes and needs no definition.
+//! Renders actions when they are decided, so that every attempt sends the same bytes and needs no
+//! definition.
 
 use super::DecisionBuilder;
 use super::incident::NOT_OWED;
@@ -34,8 +35,9 @@ pub(crate) fn notes_path(name: &str) -> String {
     format!("action.{name}.notes")
 }
 
-/// A hash of an action's place, target and causing signal, for its idempotency key. Resending the signal after a restore gives
-/// the same hash even if the body contains the current time. Without a signal, the body is hashed instead.
+/// A hash of an action's place, target and causing signal, for its idempotency key. Resending the
+/// signal after a restore gives the same hash even if the body contains the current time. Without a
+/// signal, the body is hashed instead.
 ///
 /// Receivers compare idempotency keys across releases, so this calculation must never change.
 fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) -> u64 {
@@ -58,8 +60,8 @@ enum NotOwed {
 }
 
 impl DecisionBuilder<'_> {
-    /// Creates each action in a list, or records why it could not be created. The events must be consecutive, because that is
-    /// how [`crate::executions::owed::ready`] recognises a list.
+    /// Creates each action in a list, or records why it could not be created. The events must be
+    /// consecutive, because that is how [`crate::executions::owed::ready`] recognises a list.
     pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
@@ -90,7 +92,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// If the action has an `await` name, resets the `action.<name>` facts and ties them to action `number`.
+    /// If the action has an `await` name, resets the `action.<name>` facts and ties them to action
+    /// `number`.
     pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
         let Some(name) = &action.awaited else { return };
         if self.has(Feature::NewestResult) {
@@ -100,7 +103,8 @@ impl DecisionBuilder<'_> {
         if self.state.facts.contains_key(&result_path(name)) {
             self.set_fact(result_path(name), Value::Null);
         }
-        // A task's notes are optional. Default them to empty, so that templates which use them still render.
+        // A task's notes are optional. Default them to empty, so that templates which use them
+        // still render.
         let has_notes = self.compiled.features.contains(&Feature::TaskOutcomes)
             || self.state.facts.contains_key(&notes_path(name));
         if action.kind.goes_to(Destination::Person) && has_notes {
@@ -118,7 +122,8 @@ impl DecisionBuilder<'_> {
         let base = &self.compiled.base;
         let scope = self.scope(signal);
         let (to, body) = if self.replay.is_some() {
-            // Actions are skipped during a history import, so no body is needed and a missing value is not an incident.
+            // Actions are skipped during a history import, so no body is needed and a missing value
+            // is not an incident.
             let to = action.to.as_ref().and_then(|to| to.render(base, &scope).ok());
             (to.unwrap_or_default(), b"{}".to_vec())
         } else {
@@ -181,12 +186,14 @@ fn render(
         && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
         && let Some(Body::Text(text)) = written.get("text")
     {
-        // Mail clients turn URLs in plain text into links, so render the text again, URL-encoding any values inserted into them.
-        // Use a fresh rendering budget, because this text has already been counted once.
+        // Mail clients turn URLs in plain text into links, so render the text again, URL-encoding
+        // any values inserted into them. Use a fresh rendering budget, because this text has
+        // already been counted once.
         let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }
-    // A stored template is rendered only at send time, so save the current round and move in the action for it to read.
+    // A stored template is rendered only at send time, so save the current round and move in the
+    // action for it to read.
     if action.kind.goes_to(Destination::Relay)
         && let Value::Map(body) = &mut body
         && body.contains_key("template")
@@ -211,8 +218,8 @@ fn render(
     Ok((to, body))
 }
 
-/// The formatting settings for an action. The customer's time zone and language apply only if it may be a message to
-/// them.
+/// The formatting settings for an action. The customer's time zone and language apply only if it
+/// may be a message to them.
 fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, Base> {
     if action.kind.can_be_message() && !is_internal(action, scope.customer) {
         Cow::Borrowed(base)

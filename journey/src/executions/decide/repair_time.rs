@@ -1,5 +1,6 @@
-//! Repairs an execution that was processed while the clock was set ahead. Waits that began in the future restart now,
-//! and waits for a date keep that date. Nothing moves and no action is created, so held executions can be repaired too.
+//! Repairs an execution that was processed while the clock was set ahead. Waits that began in the
+//! future restart now, and waits for a date keep that date. Nothing moves and no action is created,
+//! so held executions can be repaired too.
 
 use super::{DecisionBuilder, Moment};
 use crate::customers::customer::Customer;
@@ -12,7 +13,8 @@ use crate::language::place::pinned_key;
 use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
-/// Returns the events that bring an execution back to `now`, and the resulting state; `None` if it needs no repair.
+/// Returns the events that bring an execution back to `now`, and the resulting state; `None` if it
+/// needs no repair.
 pub fn repair_time(
     compiled: &Compiled,
     state: &Execution,
@@ -25,7 +27,8 @@ pub fn repair_time(
     for timer in state.timers.iter().filter(|t| t.replay_at.is_none()) {
         let due = deciding.repaired_due(timer, &mut patterns);
         let due = due.map_or(timer.due, |due| due.min(timer.due));
-        // Also re-arm a timer that was queued during a hold only because the wrong clock made it look due.
+        // Also re-arm a timer that was queued during a hold only because the wrong clock made it
+        // look due.
         if due != timer.due || (timer.waits && due > now) {
             moved.push((timer, due));
         }
@@ -38,7 +41,8 @@ pub fn repair_time(
         deciding.arm(timer.visit, timer.kind, &timer.place, due, timer.round);
     }
     if !state.is_ended() {
-        // Re-arm the reminders and dates that were skipped because the wrong clock made them look past.
+        // Re-arm the reminders and dates that were skipped because the wrong clock made them look
+        // past.
         deciding.rearm();
     }
     let unchanged = Execution { next: deciding.state.next, ..state.clone() };
@@ -49,7 +53,8 @@ type Patterns = BTreeMap<String, Vec<RecentSignal>>;
 
 fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
     let mut patterns = state.patterns.clone();
-    // Skip the entries that `pins` stores here. They are due times, which can legitimately be in the future.
+    // Skip the entries that `pins` stores here. They are due times, which can legitimately be in
+    // the future.
     let progress = patterns.iter_mut().filter(|(key, _)| !pins::is_key(key));
     for seen in progress.flat_map(|(_, seen)| seen) {
         seen.at = seen.at.min(now);
@@ -58,8 +63,8 @@ fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
 }
 
 impl<'a> DecisionBuilder<'a> {
-    /// Stops deadlines that are computed from data, and that the wrong clock fired early, from firing again unless
-    /// their dates change.
+    /// Stops deadlines that are computed from data, and that the wrong clock fired early, from
+    /// firing again unless their dates change.
     fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
         let state = &self.state;
         let began = self.state.visit.began.at;
@@ -78,8 +83,8 @@ impl<'a> DecisionBuilder<'a> {
             let Ok(due) = after.due(began, &self.compiled.base, &self.scope(None)) else {
                 continue;
             };
-            // Nothing records that a journey deadline has fired. It would have ended the execution or moved it, so
-            // infer it from a visit that began after the due time.
+            // Nothing records that a journey deadline has fired. It would have ended the execution
+            // or moved it, so infer it from a visit that began after the due time.
             let has_fired = if is_of_stage {
                 state.patterns.contains_key(place)
             } else {
@@ -91,8 +96,8 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// A timer's corrected due time, with a wait that began in the future counted from now instead. Also updates any due time
-    /// that a migration preserved for it (see [`pins`]).
+    /// A timer's corrected due time, with a wait that began in the future counted from now instead.
+    /// Also updates any due time that a migration preserved for it (see [`pins`]).
     fn repaired_due(&self, timer: &Timer, patterns: &mut Patterns) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;
         let now = self.at;
@@ -111,7 +116,8 @@ impl<'a> DecisionBuilder<'a> {
         let due_from = |start| wait.due(start, &self.compiled.base, &self.scope(None)).ok();
         let wrong = due_from(start)?;
         let right = due_from(now)?;
-        // A migration may have kept a due time that differs from the definition's. Preserve that offset.
+        // A migration may have kept a due time that differs from the definition's. Preserve that
+        // offset.
         let due = right.plus(timer.due.since(wrong));
         if let Some(pin) = pin.filter(|_| wrong != right) {
             *pin = pins::pin(right, Some(due));
@@ -119,7 +125,8 @@ impl<'a> DecisionBuilder<'a> {
         Some(due)
     }
 
-    /// A timer's definition, and the time from which it is counted; `None` if it only depends on a date.
+    /// A timer's definition, and the time from which it is counted; `None` if it only depends on a
+    /// date.
     pub(super) fn wait_of(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
         let compiled = self.compiled;
         let stage = self.stage()?;

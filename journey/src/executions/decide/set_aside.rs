@@ -1,5 +1,6 @@
-//! Sets aside an execution whose rules keep panicking. It is put on hold like any other, so its signals, timers and
-//! messages wait until a person resumes it. Nothing here evaluates an expression.
+//! Sets aside an execution whose rules keep panicking. It is put on hold like any other, so its
+//! signals, timers and messages wait until a person resumes it. Nothing here evaluates an
+//! expression.
 
 use super::{DecisionBuilder, Gate, Input, Moment};
 use crate::customers::customer::Customer;
@@ -9,13 +10,15 @@ use crate::executions::execution::{Execution, Status};
 use crate::language::compiled::Compiled;
 use crate::language::place::Part;
 
-/// Explains an incident, a hold or a refusal that a panic caused. The panic's own message could contain personal data.
+/// Explains an incident, a hold or a refusal that a panic caused. The panic's own message could
+/// contain personal data.
 pub const PANICKED: &str = "an input could not be processed because of a bug in Sojourn; please report it with the server's log";
 
-/// Records an incident, and holds the execution unless it has ended. Returns the events and the new state.
+/// Records an incident, and holds the execution unless it has ended. Returns the events and the new
+/// state.
 ///
-/// `undecided` is an input that causes a panic even while the execution is held. It is queued or recorded without evaluating the
-/// journey's rules.
+/// `undecided` is an input that causes a panic even while the execution is held. It is queued or
+/// recorded without evaluating the journey's rules.
 pub fn set_aside(
     compiled: &Compiled,
     state: &Execution,
@@ -56,7 +59,8 @@ impl DecisionBuilder<'_> {
                 let outcome = ActionOutcome::Failed { error };
                 self.emit(EventKind::Settled { action, attempt, outcome });
             }
-            // Other inputs need no record: resuming evaluates the conditions again and releases whatever is queued.
+            // Other inputs need no record: resuming evaluates the conditions again and releases
+            // whatever is queued.
             _ => {}
         }
     }

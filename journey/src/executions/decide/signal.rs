@@ -1,4 +1,5 @@
-//! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and automatic moves.
+//! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and
+//! automatic moves.
 
 use super::{DecisionBuilder, EvaluationFailed, Gate};
 use crate::customers::broadcast;
@@ -31,13 +32,14 @@ impl DecisionBuilder<'_> {
                 kind: signal.kind.clone(),
                 reason: DROPS_SIGNALS.to_owned(),
             });
-            // A dropped signal still restarts `idle` triggers, or an active customer would count as inactive once the journey is reactivated.
+            // A dropped signal still restarts `idle` triggers, or an active customer would count as
+            // inactive once the journey is reactivated.
             self.restart_idle(signal);
             return;
         }
         if self.refuse_if_before_start(signal) {
-            // The signal's attributes were still applied to the customer, so conditions must be re-evaluated after the
-            // import.
+            // The signal's attributes were still applied to the customer, so conditions must be
+            // re-evaluated after the import.
             if tells_of_customer(self.compiled, signal) {
                 self.leave_wake();
             }
@@ -86,14 +88,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Applies a signal: sets facts, then tries exit rules, transitions and automatic moves. `reported` is set for
-    /// external signals, which are recorded as unmatched if they have no effect.
+    /// Applies a signal: sets facts, then tries exit rules, transitions and automatic moves.
+    /// `reported` is set for external signals, which are recorded as unmatched if they have no
+    /// effect.
     pub(super) fn apply_signal(&mut self, signal: &Signal, reported: bool) {
         self.changed = false;
         self.by_timer = false;
         self.trace = signal.trace;
-        // If an import has already deferred this execution's conditions (`awaits_wake`), further imported rows must not trigger
-        // them either: the customer's values are not final until the import ends.
+        // If an import has already deferred this execution's conditions (`awaits_wake`), further
+        // imported rows must not trigger them either: the customer's values are not final until the
+        // import ends.
         self.customer_new = self.take_wake()
             || (self.compiled.wakes_on_customer
                 && tells_of_customer(self.compiled, signal)
@@ -124,7 +128,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Whether a `Seen` event at this place only notes an `on` signal that arrived before its condition was true.
+    /// Whether a `Seen` event at this place only notes an `on` signal that arrived before its
+    /// condition was true.
     fn came_early(&self, place: &str) -> bool {
         self.stage()
             .into_iter()
@@ -132,12 +137,14 @@ impl DecisionBuilder<'_> {
             .any(|way| way.place == place && matches!(way.trigger, Trigger::Any(_)))
     }
 
-    /// Processes the entry signal: sets facts and variables, starts the first visit, and takes automatic transitions.
+    /// Processes the entry signal: sets facts and variables, starts the first visit, and takes
+    /// automatic transitions.
     pub(crate) fn begin(&mut self, signal: &Signal) {
         self.ignores_departures = true;
         if self.waited {
-            // The entry signal was queued while the journey was paused, so it was recorded before this execution began. Copy it
-            // into the timeline, where a later migration may need to replay it.
+            // The entry signal was queued while the journey was paused, so it was recorded before
+            // this execution began. Copy it into the timeline, where a later migration may need to
+            // replay it.
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             self.emit(EventKind::SignalTaken);
         }
@@ -148,7 +155,8 @@ impl DecisionBuilder<'_> {
         self.take_facts(signal);
         self.arm_journey(Some(signal));
         self.arrive(Some(signal));
-        // Try only the exit rules without `on`, so that the entry signal cannot also trigger an exit.
+        // Try only the exit rules without `on`, so that the entry signal cannot also trigger an
+        // exit.
         if !self.state.is_ended()
             && let Ok(false) = self.unnamed_exits(Some(signal))
         {
@@ -163,8 +171,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Reacts to a change that another execution's signal made to the customer. During a hold, overdue timers stay due, and
-    /// conditions are not evaluated until the release.
+    /// Reacts to a change that another execution's signal made to the customer. During a hold,
+    /// overdue timers stay due, and conditions are not evaluated until the release.
     pub(super) fn customer_changed(&mut self) {
         if self.state.is_ended() || !self.compiled.wakes_on_customer {
             return;
@@ -179,15 +187,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Tries exit rules, transitions and then automatic moves. Returns whether the signal triggered a move or an exit.
+    /// Tries exit rules, transitions and then automatic moves. Returns whether the signal triggered
+    /// a move or an exit.
     fn react(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let moved = match self.exits(signal) {
             Ok(true) => return Ok(true),
             Ok(false) => self.transitions(signal),
             Err(EvaluationFailed) => Err(EvaluationFailed),
         };
-        // Restart `idle` triggers even if another rule failed to evaluate. Do it before `settle`, which could take an
-        // `idle` transition whose period had run out.
+        // Restart `idle` triggers even if another rule failed to evaluate. Do it before `settle`,
+        // which could take an `idle` transition whose period had run out.
         if !matches!(moved, Ok(true)) {
             self.restart_idle(signal);
         }
@@ -231,11 +240,12 @@ impl DecisionBuilder<'_> {
         Ok(false)
     }
 
-    /// Takes the first transition that the signal fires. The progress of other triggers is recorded only if the visit
-    /// continues.
+    /// Takes the first transition that the signal fires. The progress of other triggers is recorded
+    /// only if the visit continues.
     ///
-    /// A transition with `on` and without `to` pre-empts only the other `on` transitions. `all`, `sequence` and
-    /// `absent` still count the signal, or they would behave as if it had never arrived.
+    /// A transition with `on` and without `to` pre-empts only the other `on` transitions. `all`,
+    /// `sequence` and `absent` still count the signal, or they would behave as if it had never
+    /// arrived.
     fn transitions(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let Some(stage) = self.stage() else {
             return Ok(false);
@@ -272,7 +282,8 @@ impl DecisionBuilder<'_> {
         Ok(false)
     }
 
-    /// Counts a signal towards an `all`, `sequence` or `absent` trigger, without taking its transition.
+    /// Counts a signal towards an `all`, `sequence` or `absent` trigger, without taking its
+    /// transition.
     pub(super) fn observe(&mut self, transition: &Transition, signal: &Signal) {
         if let Ok(Match::Saw(events) | Match::Opens(events)) = self.matches(transition, signal) {
             events.into_iter().for_each(|e| self.emit(e));
@@ -298,7 +309,8 @@ impl DecisionBuilder<'_> {
                 if self.holds(place, Some(signal), [None, when])? {
                     return Ok(Match::Opens(Vec::new()));
                 }
-                // Record the first signal that arrives before its condition is true, so that `why` can report it.
+                // Record the first signal that arrives before its condition is true, so that `why`
+                // can report it.
                 let early =
                     transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
                 Ok(if early && !self.state.patterns.contains_key(place) {
@@ -314,8 +326,8 @@ impl DecisionBuilder<'_> {
                 }
                 let (step, note) = self.satisfy_entry(transition, kinds, fitting);
                 let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
-                // Check `within` only while signals are still missing. An `all` trigger that was completed in time stays
-                // complete.
+                // Check `within` only while signals are still missing. An `all` trigger that was
+                // completed in time stays complete.
                 if open > 0
                     && let Some(late) = self.out_of_window(place, within.as_ref())?
                 {
@@ -329,7 +341,8 @@ impl DecisionBuilder<'_> {
             }
             Trigger::Sequence { kinds, within, .. } => {
                 let next = self.state.patterns.get(place).map_or(0, Vec::len);
-                // Once a sequence is complete, another signal matching its last step re-evaluates `when` without adding a step.
+                // Once a sequence is complete, another signal matching its last step re-evaluates
+                // `when` without adding a step.
                 let step = if next < kinds.len() { Some(next) } else { None };
                 let expected = step.unwrap_or(kinds.len().saturating_sub(1));
                 if kinds.get(expected) != Some(&signal.kind)
@@ -350,8 +363,8 @@ impl DecisionBuilder<'_> {
             }
             Trigger::Absent { kind, after, within } => {
                 let waits = self.armed(place);
-                // If `within` reads a value that has not arrived, there is no timer yet, but the signal still cancels
-                // the wait.
+                // If `within` reads a value that has not arrived, there is no timer yet, but the
+                // signal still cancels the wait.
                 let open = after.is_none()
                     && within.expression().is_some()
                     && !self.state.patterns.contains_key(place);
@@ -392,8 +405,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Counts a signal as `step` of an `all` or `sequence` trigger that still lacks `open` steps. The transition fires if that
-    /// completes the trigger and `when` holds.
+    /// Counts a signal as `step` of an `all` or `sequence` trigger that still lacks `open` steps.
+    /// The transition fires if that completes the trigger and `when` holds.
     fn pattern(
         &mut self,
         transition: &Transition,
@@ -416,8 +429,8 @@ impl DecisionBuilder<'_> {
         Ok(if events.is_empty() { Match::No } else { Match::Saw(events) })
     }
 
-    /// If the pattern's window has closed, returns a match that discards its progress. Returns `None` while the window is
-    /// open.
+    /// If the pattern's window has closed, returns a match that discards its progress. Returns
+    /// `None` while the window is open.
     fn out_of_window(
         &mut self,
         place: &str,
@@ -441,8 +454,8 @@ impl DecisionBuilder<'_> {
         self.state.patterns.get(place).is_some_and(|s| s.iter().any(|s| s.step as usize == step))
     }
 
-    /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if it has reached
-    /// [`limits::PATTERN_SIGNALS`].
+    /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if
+    /// it has reached [`limits::PATTERN_SIGNALS`].
     fn saw_step(&self, place: &str, step: u32) -> Match {
         let seen = EventKind::Seen { place: place.to_owned(), step };
         let full =
@@ -460,8 +473,8 @@ impl DecisionBuilder<'_> {
     }
 }
 
-/// Whether a signal may change what the journey knows about its customer: it has attributes or further identifiers, or
-/// the journey asks whether it has happened.
+/// Whether a signal may change what the journey knows about its customer: it has attributes or
+/// further identifiers, or the journey asks whether it has happened.
 pub(super) fn tells_of_customer(compiled: &Compiled, signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1

@@ -12,10 +12,11 @@ use crate::executions::satisfied::awaits_condition;
 use crate::language::compiled::{Compiled, Variable};
 use crate::language::expr::{Miss, Scope};
 
-/// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide) would return.
+/// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide)
+/// would return.
 ///
-/// Any new rule that reacts to signals without naming their type needs a check here. `tests/laws/skipping.rs` verifies
-/// that this function agrees with `decide`.
+/// Any new rule that reacts to signals without naming their type needs a check here.
+/// `tests/laws/skipping.rs` verifies that this function agrees with `decide`.
 pub fn skip(
     compiled: &Compiled,
     state: &Execution,
@@ -33,8 +34,8 @@ pub fn skip(
         };
         match from.eval(&compiled.base, &scope(Some(signal))) {
             Err(Miss::Unknown(_)) => false,
-            // Compare values only if the variable does not read the signal. If it does, even an unchanged value records a new
-            // event time, so the signal cannot be skipped.
+            // Compare values only if the variable does not read the signal. If it does, even an
+            // unchanged value records a new event time, so the signal cannot be skipped.
             Ok(value) if !from.uses("signal") => {
                 let value = fit(variable.kind, value, &compiled.base, state).ok();
                 state
@@ -60,8 +61,8 @@ pub fn skip(
     })
 }
 
-/// Whether the execution is running normally, with no hold, import, queue, failure or audience departure that even an
-/// unrelated signal could act on.
+/// Whether the execution is running normally, with no hold, import, queue, failure or audience
+/// departure that even an unrelated signal could act on.
 fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
     moment.gate == Gate::Open
         && !moment.history

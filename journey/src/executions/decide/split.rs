@@ -9,8 +9,8 @@ use crate::executions::split::{Assigned, Split};
 use crate::feature::Feature;
 
 impl DecisionBuilder<'_> {
-    /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop, so the recursion through `go`
-    /// terminates.
+    /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop,
+    /// so the recursion through `go` terminates.
     pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
         let compiled = self.compiled;
         let customer = self.customer;

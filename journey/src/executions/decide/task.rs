@@ -50,7 +50,8 @@ impl DecisionBuilder<'_> {
                     .map(|t| t.resolve(self.compiled, result))
                     .transpose()?
                     .unwrap_or_else(|| result.clone());
-                // The timeline keeps the outcome and notes even if the journey does not await the task.
+                // The timeline keeps the outcome and notes even if the journey does not await the
+                // task.
                 let mut detail = by.actor.clone();
                 if task.is_some_and(|task| !task.outcomes().is_empty()) {
                     detail = format!("{detail} chose {}", result.to_text());
@@ -76,15 +77,16 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Cancels the open tasks that have `cancel_on_leave`. Call this before creating the `leave` and transition actions, or their
-    /// tasks would be cancelled too.
+    /// Cancels the open tasks that have `cancel_on_leave`. Call this before creating the `leave`
+    /// and transition actions, or their tasks would be cancelled too.
     pub(super) fn cancel_tasks(&mut self) {
         let has_migrated_actions = self.state.owed.iter().any(|owed| owed.carried.is_some());
         if !self.compiled.features.contains(&Feature::TaskOutcomes) && !has_migrated_actions {
             return;
         }
         let first = self.events.first().map_or(u64::MAX, |event| event.number);
-        // Keep a task that a deadline has just opened: if the deadline also moves the customer, the task belongs to the next stage.
+        // Keep a task that a deadline has just opened: if the deadline also moves the customer, the
+        // task belongs to the next stage.
         let just_escalated = |o: &Owed| {
             o.number >= first && matches!(Place::parse(&o.action.place).part, Part::Deadline(_))
         };

@@ -1,4 +1,5 @@
-//! Fires timers. A timer is ignored if it belongs to an earlier visit, has been re-armed or is not due yet.
+//! Fires timers. A timer is ignored if it belongs to an earlier visit, has been re-armed or is not
+//! due yet.
 
 use super::moves::MoveContext;
 use super::{DecisionBuilder, EvaluationFailed};
@@ -25,8 +26,8 @@ impl DecisionBuilder<'_> {
             return;
         };
         let stale = visit != 0 && visit != self.state.visit.number;
-        // Timers that a history import left overdue (`replay_at`) fire only during a replay, and ordinary timers only outside
-        // one.
+        // Timers that a history import left overdue (`replay_at`) fire only during a replay, and
+        // ordinary timers only outside one.
         let foreign = timer.replay_at.is_some() != self.replay.is_some();
         if stale || foreign || timer.waits || self.at < timer.due {
             return;
@@ -52,8 +53,8 @@ impl DecisionBuilder<'_> {
     pub(super) fn fire(&mut self, timer: &Timer) {
         let Timer { visit, place, round, .. } = timer;
         if self.replay.is_none() && self.state.awaits_wake() {
-            // An import has changed the customer. Evaluate the conditions first, because the new values may end the
-            // visit or move this timer.
+            // An import has changed the customer. Evaluate the conditions first, because the new
+            // values may end the visit or move this timer.
             self.try_conditions();
             if !self.state.timers.contains(timer) {
                 return;
@@ -82,7 +83,8 @@ impl DecisionBuilder<'_> {
         self.by_timer = false;
     }
 
-    /// Fires a timed transition. If its condition is false, it is taken as soon as the condition becomes true in this visit.
+    /// Fires a timed transition. If its condition is false, it is taken as soon as the condition
+    /// becomes true in this visit.
     fn open_by_time(&mut self, timer: &Timer) {
         let Some(stage) = self.stage() else { return };
         let Some(transition) = stage.transitions.iter().find(|t| t.place == timer.place) else {
@@ -104,7 +106,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Records that a wait computed from data has fired, so that it is not armed again for the same past time.
+    /// Records that a wait computed from data has fired, so that it is not armed again for the same
+    /// past time.
     fn mark_field(&mut self, place: &str, wait: &Wait, step: u32) {
         if wait.expression().is_some() {
             self.mark(place, step);
@@ -125,7 +128,8 @@ impl DecisionBuilder<'_> {
         if self.wants(&repeat.place, repeat.when.as_ref(), timer.round) {
             self.owe_round(&repeat.actions, timer.round);
         }
-        // A history import skips all actions, so count the rounds up to `until` without firing each one.
+        // A history import skips all actions, so count the rounds up to `until` without firing each
+        // one.
         let until = self.replay.map_or(self.at, |replay| replay.until.max(self.at));
         let mut round = timer.round;
         let mut last = timer.due;
@@ -144,7 +148,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// The first scheduled round after `from`. A repeat that missed several rounds fires once and keeps its schedule.
+    /// The first scheduled round after `from`. A repeat that missed several rounds fires once and
+    /// keeps its schedule.
     fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
         let begin = pins::rhythm_start(&self.state, &repeat.place);

@@ -1,4 +1,5 @@
-//! Actions that could not be rendered. They are kept as failed actions, and a retry renders them again.
+//! Actions that could not be rendered. They are kept as failed actions, and a retry renders them
+//! again.
 
 use super::failed::SYSTEM;
 use super::incident::NOT_OWED;
@@ -126,8 +127,8 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Retries this visit's actions that failed to render for lack of a value, if they failed within
-    /// [`limits::LATE_VALUE`].
+    /// Retries this visit's actions that failed to render for lack of a value, if they failed
+    /// within [`limits::LATE_VALUE`].
     pub(super) fn render_late(&mut self) {
         let is_wanted = matches!(self.state.status, Status::Active | Status::Completed);
         if self.state.failed.is_empty() || !is_wanted || self.replay.is_some() || self.must_wait() {
@@ -154,7 +155,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Skips an action's earlier rounds that failed to render. Called once a later round has rendered.
+    /// Skips an action's earlier rounds that failed to render. Called once a later round has
+    /// rendered.
     pub(super) fn skip_unrendered_rounds(&mut self, place: &str) {
         let rounds = self.state.failed.iter().filter(|f| is_round_at(f, place));
         for action in rounds.map(|failed| failed.number).collect::<Vec<_>>() {

@@ -1,4 +1,5 @@
-//! Stops an upgrade of the date parsing [`Rules`] from moving the timers of visits that began before it.
+//! Stops an upgrade of the date parsing [`Rules`] from moving the timers of visits that began
+//! before it.
 
 use super::DecisionBuilder;
 use crate::data::reading::Rules;
@@ -6,8 +7,9 @@ use crate::data::time::Time;
 use crate::language::expr::{Base, Miss};
 
 impl DecisionBuilder<'_> {
-    /// Recomputes a due time with the parsing rules under which its visit began. A date that only the current rules can
-    /// read is accepted if it is in the future. A past one remains an error, because its timer would fire at once.
+    /// Recomputes a due time with the parsing rules under which its visit began. A date that only
+    /// the current rules can read is accepted if it is in the future. A past one remains an error,
+    /// because its timer would fire at once.
     pub(super) fn due_again(
         &self,
         visit: u32,

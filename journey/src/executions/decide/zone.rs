@@ -18,11 +18,12 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// A timer's due time in the current time zone, if the old and new due times are both in the future. A change of zone never fires a timer.
+    /// A timer's due time in the current time zone, if the old and new due times are both in the
+    /// future. A change of zone never fires a timer.
     fn due_in_zone(&self, timer: &Timer) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;
-        // Only a repeat's first round can be moved. Later ones count from the previous round, whose time is no longer
-        // known.
+        // Only a repeat's first round can be moved. Later ones count from the previous round, whose
+        // time is no longer known.
         let is_later_round = timer.kind == TimerKind::Repeat && timer.round > 1;
         if !wait.follows_zone()
             || timer.due <= self.at

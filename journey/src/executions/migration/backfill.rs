@@ -1,5 +1,5 @@
-//! Replays an execution's signals to compute what the new version needs but the old one did not collect: facts,
-//! variables, and the progress of triggers that have changed.
+//! Replays an execution's signals to compute what the new version needs but the old one did not
+//! collect: facts, variables, and the progress of triggers that have changed.
 
 use super::counterparts::keeps_progress;
 use super::{Migration, Versions, stage_named};
@@ -22,29 +22,34 @@ use std::sync::Arc;
 pub struct Filled {
     pub facts: BTreeMap<String, Fact>,
     pub vars: BTreeMap<String, Value>,
-    /// The signals of the current visit that count towards each new or changed trigger, by its place.
+    /// The signals of the current visit that count towards each new or changed trigger, by its
+    /// place.
     pub progress: BTreeMap<String, Vec<RecentSignal>>,
     /// The [`Progress`] of the new or changed `all` and `idle` triggers, by place.
     pub notes: BTreeMap<String, Progress>,
 }
 
-/// Computes [`Filled`] by replaying an execution's timeline on the new version. It reads one decision at a time, so memory use
-/// does not grow with the timeline.
+/// Computes [`Filled`] by replaying an execution's timeline on the new version. It reads one
+/// decision at a time, so memory use does not grow with the timeline.
 pub struct Backfill {
     old: Arc<Compiled>,
     new: Arc<Compiled>,
     customer: Arc<Customer>,
-    /// A copy of the execution that collects the values. It is absent only while a signal is replayed.
+    /// A copy of the execution that collects the values. It is absent only while a signal is
+    /// replayed.
     scratch: Option<Execution>,
     /// The places of the triggers whose progress is rebuilt.
     rebuilt: Vec<String>,
-    /// The signals that a hold had queued at this point in the timeline. They are replayed when they are released.
+    /// The signals that a hold had queued at this point in the timeline. They are replayed when
+    /// they are released.
     waiting: VecDeque<Signal>,
-    /// Whether the timeline may lack signals from the time of this visit, because of a merge, an import or a refusal.
+    /// Whether the timeline may lack signals from the time of this visit, because of a merge, an
+    /// import or a refusal.
     has_gaps: bool,
     has_start: bool,
-    /// How many events have yet to be read, for the whole timeline and for the current visit. Each is `None` until its
-    /// first event. Anything but 0 at the end means a gap, which retention can cause even in an active execution.
+    /// How many events have yet to be read, for the whole timeline and for the current visit. Each
+    /// is `None` until its first event. Anything but 0 at the end means a gap, which retention can
+    /// cause even in an active execution.
     missing: [Option<u64>; 2],
     /// The number of the execution's next event.
     end: u64,
@@ -139,7 +144,8 @@ impl Backfill {
     /// The timeline was incomplete, so the values could be wrong.
     pub fn finish(mut self) -> Result<Filled, Refusal> {
         let [has_all, has_visit] = self.missing.map(|missing| missing == Some(0));
-        // `idle` triggers don't need a complete timeline, because the customer's activity summary covers the missing signals.
+        // `idle` triggers don't need a complete timeline, because the customer's activity summary
+        // covers the missing signals.
         let is_idle = |place: &String| {
             transition_at(&self.new, place).is_some_and(|way| way.idle().is_some())
         };
@@ -191,7 +197,8 @@ impl Backfill {
         let triggers = if self.visit.1 { &self.rebuilt[..] } else { &[] };
         self.scratch = self.scratch.take().map(|scratch| {
             match instance_of(old, customer, signal, at) {
-                // The signal was for another instance, and is in this timeline only because it changed the customer.
+                // The signal was for another instance, and is in this timeline only because it
+                // changed the customer.
                 Instance::Known(instance) if instance != scratch.instance => scratch,
                 _ => replay_signal(new, customer, scratch, triggers, signal, at),
             }
@@ -199,8 +206,8 @@ impl Backfill {
     }
 }
 
-/// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because the old `stage` has no
-/// equivalent trigger.
+/// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because
+/// the old `stage` has no equivalent trigger.
 pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
     let (Some(old), Some(new)) = (stage_named(versions.old, stage), versions.counterpart(stage))
     else {
@@ -249,7 +256,8 @@ pub(crate) fn new_variables<'a>(
     new.variables.iter().filter(is_new)
 }
 
-/// Whether a variable reads signals or accumulates, so that the current state is not enough to compute it.
+/// Whether a variable reads signals or accumulates, so that the current state is not enough to
+/// compute it.
 pub(crate) fn needs_signals(variable: &Variable) -> bool {
     let from = variable.from.as_ref();
     from.is_some_and(|from| from.uses("signal") || from.uses("vars"))

@@ -1,5 +1,5 @@
-//! Applies a migration to an execution's state. Pending and failed actions still refer to their definitions in the old version,
-//! so each records which version that is.
+//! Applies a migration to an execution's state. Pending and failed actions still refer to their
+//! definitions in the old version, so each records which version that is.
 
 use super::Migrated;
 use crate::executions::event::Action;
@@ -51,8 +51,9 @@ impl Execution {
         self.carried(action).map_or(self.version, |c| c.version)
     }
 
-    /// The execution with its stage name and reminder progress translated back to the version that created a pending
-    /// action, so that this version can decide whether the action is still wanted.
+    /// The execution with its stage name and reminder progress translated back to the version that
+    /// created a pending action, so that this version can decide whether the action is still
+    /// wanted.
     pub fn as_seen_by(&self, action: &Action) -> Cow<'_, Execution> {
         self.as_defined(action, self.carried(action))
     }

@@ -1,4 +1,5 @@
-//! Finds the part of the new version that corresponds to each transition, deadline, repeat and reminder of the old one.
+//! Finds the part of the new version that corresponds to each transition, deadline, repeat and
+//! reminder of the old one.
 //!
 //! Places are indexes, which shift when a part is inserted, so parts are paired by their content.
 
@@ -16,7 +17,8 @@ pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
 
 /// The properties used to match a transition, deadline, repeat or reminder across versions.
 struct Profile {
-    /// The kind of trigger and the target, which counterparts must share. `None` for parts without either.
+    /// The kind of trigger and the target, which counterparts must share. `None` for parts without
+    /// either.
     group: Option<String>,
     fields: Vec<String>,
     /// Business hours only break ties, so that adding a holiday never restarts a timer.
@@ -64,8 +66,8 @@ impl Versions<'_> {
             (old, |t: &Transition| profile(t, self.mapped(t.to))),
             (new, |t: &Transition| profile(t, name(self.new, t.to))),
         );
-        // Pair the remaining transitions by trigger alone, so that a trigger keeps its progress even if its target stage has
-        // changed.
+        // Pair the remaining transitions by trigger alone, so that a trigger keeps its progress
+        // even if its target stage has changed.
         for index in 0..pairs.len() {
             let (None, new) = pairs[index] else { continue };
             let is_free = |old: &Transition| {
@@ -101,7 +103,8 @@ impl Versions<'_> {
     }
 }
 
-/// Whether two `all`, `sequence`, `absent` or `idle` triggers count the same signals, so that progress means the same in both.
+/// Whether two `all`, `sequence`, `absent` or `idle` triggers count the same signals, so that
+/// progress means the same in both.
 pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     let counts_same = match (&old.trigger, &new.trigger) {
         (Trigger::All { .. }, Trigger::All { .. })
@@ -121,8 +124,8 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     counts_same && source(old.where_.as_ref()) == source(new.where_.as_ref())
 }
 
-/// Whether a migration keeps a trigger's progress instead of replaying the visit. Business hours move the end of an `all` or
-/// `sequence` window, so a signal that was late may now count.
+/// Whether a migration keeps a trigger's progress instead of replaying the visit. Business hours
+/// move the end of an `all` or `sequence` window, so a signal that was late may now count.
 pub(crate) fn keeps_progress(old: &Transition, new: &Transition) -> bool {
     is_same_trigger(old, new)
         && (new.trigger.is_timed() || hours(old.trigger.wait()) == hours(new.trigger.wait()))
@@ -186,8 +189,8 @@ fn source(expression: Option<&Expression>) -> String {
     expression.map(|e| e.source.clone()).unwrap_or_default()
 }
 
-/// Pairs old and new items that have the same [`Profile::group`], most similar first. Items without a group are paired if they
-/// are equal, or if only one is left on each side.
+/// Pairs old and new items that have the same [`Profile::group`], most similar first. Items without
+/// a group are paired if they are equal, or if only one is left on each side.
 fn pair<'t, T>(
     (old, old_profile): (&'t [T], impl Fn(&T) -> Profile),
     (new, new_profile): (&'t [T], impl Fn(&T) -> Profile),

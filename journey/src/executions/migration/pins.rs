@@ -1,9 +1,10 @@
-//! A *pin* stops a timer from being recomputed from its definition. It lets a migrated wait keep its old due time, and
-//! keeps a deadline that a wrong clock fired early from being armed again.
+//! A *pin* stops a timer from being recomputed from its definition. It lets a migrated wait keep
+//! its old due time, and keeps a deadline that a wrong clock fired early from being armed again.
 //!
-//! A pin is an entry of [`Execution::patterns`]. For a wait, it has the due time that the new version computed at the
-//! migration, followed by the due time that was kept, if the timer was pending. The pin holds until the computed time
-//! changes, so a wait on a date still follows that date. For a repeat, it has the time from which rounds are counted.
+//! A pin is an entry of [`Execution::patterns`]. For a wait, it has the due time that the new
+//! version computed at the migration, followed by the due time that was kept, if the timer was
+//! pending. The pin holds until the computed time changes, so a wait on a date still follows that
+//! date. For a repeat, it has the time from which rounds are counted.
 
 use crate::data::time::Time;
 use crate::executions::execution::{Execution, RecentSignal};
@@ -17,12 +18,14 @@ pub(crate) fn pin(time: Time, kept: Option<Time>) -> Vec<RecentSignal> {
     std::iter::once(time).chain(kept).zip(0..).map(|(at, step)| RecentSignal { step, at }).collect()
 }
 
-/// Whether an entry of [`Execution::patterns`] belongs to a journey deadline, and therefore outlives the visit.
+/// Whether an entry of [`Execution::patterns`] belongs to a journey deadline, and therefore
+/// outlives the visit.
 pub(crate) fn outlives_visit(key: &str) -> bool {
     matches!(Place::journey_part(key), Some(Part::Deadline(_)))
 }
 
-/// Whether a pin stops the wait at `place` from being rescheduled to `due`, the time that its definition gives.
+/// Whether a pin stops the wait at `place` from being rescheduled to `due`, the time that its
+/// definition gives.
 pub(crate) fn holds(state: &Execution, place: &str, due: Time) -> bool {
     let Some([computed, kept @ ..]) = of(state, place) else {
         return false;

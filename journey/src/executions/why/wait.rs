@@ -5,7 +5,8 @@ use crate::language::compiled::{Transition, Trigger};
 use std::fmt::Write;
 
 impl Asking<'_> {
-    /// Adds the latest activity of an `idle` trigger, and says if a wait could not use the customer's time zone.
+    /// Adds the latest activity of an `idle` trigger, and says if a wait could not use the
+    /// customer's time zone.
     pub(super) fn explain_wait(&self, transition: &Transition, way: &mut Way) {
         let local = match (&transition.trigger, &transition.date_options) {
             (

@@ -8,7 +8,8 @@ use crate::language::expr::{ConditionPart, Holds};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// A move's processing time is shown if it is this many microseconds after its event time, as after an import.
+/// A move's processing time is shown if it is this many microseconds after its event time, as after
+/// an import.
 const LATER: i64 = 1_000_000;
 
 pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {

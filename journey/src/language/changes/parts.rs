@@ -334,7 +334,8 @@ pub(super) fn content(action: &Action) -> String {
 }
 
 fn options(action: &Action) -> Field {
-    // `with` covers the topics, and every option of an action whose settings are its body, such as an email.
+    // `with` covers the topics, and every option of an action whose settings are its body, such as
+    // an email.
     if !action.kind.has_body_key() {
         return plain(String::new());
     }

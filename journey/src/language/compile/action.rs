@@ -325,7 +325,8 @@ impl Builder<'_> {
     }
 }
 
-/// The message and advice for an unknown endpoint or template; `None` if it exists, or the check is offline.
+/// The message and advice for an unknown endpoint or template; `None` if it exists, or the check is
+/// offline.
 fn missing(name: &str, known: &Option<BTreeSet<String>>, what: &str) -> Option<(String, String)> {
     let known = known.as_ref().filter(|known| !known.contains(name))?;
     let help = match (nearest(name, known.iter().map(String::as_str)), what) {

@@ -17,8 +17,9 @@ use std::sync::Arc;
 const DAY: Span = Span::from_seconds(86_400);
 
 impl Builder<'_> {
-    /// Compiles a rule's schedule, if it has one. `earlier` collects the journey's schedules. Rules with the same schedule
-    /// share a signal, so the first of them that matches admits the customer.
+    /// Compiles a rule's schedule, if it has one. `earlier` collects the journey's schedules. Rules
+    /// with the same schedule share a signal, so the first of them that matches admits the
+    /// customer.
     pub(super) fn date_rule(
         &mut self,
         journey: &str,
@@ -84,7 +85,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Compiles an expression that may read only named fields of the customer, because dates are rescheduled only when such a field changes.
+    /// Compiles an expression that may read only named fields of the customer, because dates are
+    /// rescheduled only when such a field changes.
     fn customer_value(
         &mut self,
         written: &Condition,

@@ -151,8 +151,8 @@ impl Builder<'_> {
     }
 }
 
-/// Names a capped rule's counter after its signal types, so that the count survives edits to everything else. Further
-/// capped rules with the same types are numbered.
+/// Names a capped rule's counter after its signal types, so that the count survives edits to
+/// everything else. Further capped rules with the same types are numbered.
 fn counter(on: &[String], counters: &mut BTreeMap<String, u32>) -> String {
     let types: BTreeSet<&str> = on.iter().map(String::as_str).collect();
     let types = Vec::from_iter(types).join(",");

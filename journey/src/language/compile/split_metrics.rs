@@ -1,4 +1,5 @@
-//! Compiles the metrics of a split. They never affect an execution, so the journey does not listen to their signals.
+//! Compiles the metrics of a split. They never affect an execution, so the journey does not listen
+//! to their signals.
 
 use super::{Builder, MAX_LISTED, listed};
 use crate::data::time::Span;
@@ -61,7 +62,8 @@ impl Builder<'_> {
         })
     }
 
-    /// The source of an optional expression that reads only the signal. The outer `None` means that it has errors.
+    /// The source of an optional expression that reads only the signal. The outer `None` means that
+    /// it has errors.
     fn signal_expression(&mut self, source: Option<&Condition>) -> Option<Option<String>> {
         let Some(source) = source else {
             return Some(None);

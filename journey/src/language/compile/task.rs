@@ -8,8 +8,8 @@ use crate::language::document::{Node, NodeKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Builder<'_> {
-    /// Validates `cancel_on_leave` and `outcomes`. Problems are warnings, because a task accepts any key and published journeys
-    /// may use these as plain data.
+    /// Validates `cancel_on_leave` and `outcomes`. Problems are warnings, because a task accepts
+    /// any key and published journeys may use these as plain data.
     pub(super) fn task_options(&mut self, entries: &BTreeMap<&str, (&Node, Location)>) {
         if let Some((node, at)) = entries.get(CANCEL_ON_LEAVE) {
             if matches!(node.kind, NodeKind::Bool(_)) {

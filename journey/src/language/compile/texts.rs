@@ -1,5 +1,5 @@
-//! Compiles and counts a journey's expressions and templates, collects the names that they use, and locates their
-//! problems in the document.
+//! Compiles and counts a journey's expressions and templates, collects the names that they use, and
+//! locates their problems in the document.
 
 use super::{Builder, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::data::value::Value;
@@ -68,7 +68,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Compiles a time expression. A literal such as `2026-12-24T18:00` is read as a time, not as a subtraction.
+    /// Compiles a time expression. A literal such as `2026-12-24T18:00` is read as a time, not as a
+    /// subtraction.
     pub(super) fn time(&mut self, condition: &Condition) -> Option<Expression> {
         let text = condition.text.trim();
         if crate::data::reading::iso_time(text, &TimeZone::UTC).is_none() {

@@ -66,7 +66,8 @@ impl Builder<'_> {
         } else {
             let what = "`topic` is not a valid topic name";
             let help = "write a fixed name in lower case, such as promotions";
-            // Earlier releases ignored this key in an email, and their published versions must still compile.
+            // Earlier releases ignored this key in an email, and their published versions must
+            // still compile.
             if is_email && policy.is_none() {
                 self.problems.warning(at, what, help);
             } else {
@@ -91,7 +92,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Checks that a topic exists. An unknown topic is an error, because messages on a misspelt topic would reach people who have opted out.
+    /// Checks that a topic exists. An unknown topic is an error, because messages on a misspelt
+    /// topic would reach people who have opted out.
     fn use_topic(&mut self, name: &str, at: &Location) {
         self.features.insert(Feature::Topics);
         if let Some(policy) = &self.known.contact

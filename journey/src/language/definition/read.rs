@@ -1,4 +1,5 @@
-//! Reads a document tree into typed values, collecting every problem instead of stopping at the first.
+//! Reads a document tree into typed values, collecting every problem instead of stopping at the
+//! first.
 
 use crate::language::document::{Key, Node, NodeKind};
 use crate::problem::{Code, Problem, Severity, nearest, short};
@@ -142,7 +143,8 @@ impl<T: Read> Read for Option<T> {
         if matches!(node.kind, NodeKind::Null) {
             return Some(None);
         }
-        // The error has been reported, so treat the key as absent and keep looking for other problems.
+        // The error has been reported, so treat the key as absent and keep looking for other
+        // problems.
         Some(T::read(node, path, problems))
     }
 

@@ -1,4 +1,5 @@
-//! The syntax and JSON Schema of scalar values: names, strings, expressions, signal types, durations and actions.
+//! The syntax and JSON Schema of scalar values: names, strings, expressions, signal types,
+//! durations and actions.
 
 use super::Calendar;
 use super::read::{Location, Problems, Read, below, key_place, repeated};
@@ -89,7 +90,8 @@ pub(crate) struct EndpointBody {
     pub(crate) place: Location,
 }
 
-/// The text of a scalar, with numbers and booleans as they are written. Reports anything else as not what is `wanted`.
+/// The text of a scalar, with numbers and booleans as they are written. Reports anything else as
+/// not what is `wanted`.
 fn scalar(node: &Node, path: &str, wanted: &str, problems: &mut Problems) -> Option<Prose> {
     let text = match &node.kind {
         NodeKind::Text(text) => Some(text.clone()),

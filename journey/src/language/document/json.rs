@@ -6,8 +6,9 @@ use serde_json::{Value, to_string};
 /// The largest integer that all JSON parsers represent exactly (RFC 8259, section 6).
 const EXACT: u64 = (1 << 53) - 1;
 
-/// Converts a document, keeping its key order; `None` if it is invalid. Numbers that JSON would respell, such as `1.10`, or
-/// that many parsers would round become strings, so that nothing is lost.
+/// Converts a document, keeping its key order; `None` if it is invalid. Numbers that JSON would
+/// respell, such as `1.10`, or that many parsers would round become strings, so that nothing is
+/// lost.
 pub fn to_json(text: &str) -> Option<String> {
     let mut json = String::new();
     write(&read(text).ok()?, &mut json)?;

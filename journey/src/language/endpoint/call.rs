@@ -144,7 +144,8 @@ impl Call<'_> {
     }
 }
 
-/// Identifies the record that an action changes at its endpoint. Actions on the same record are sent in order.
+/// Identifies the record that an action changes at its endpoint. Actions on the same record are
+/// sent in order.
 ///
 /// The record is identified by the operation's `order_by`. Without that, `update`, `create`,
 /// `convert` and `tag` actions use their `record` and `id` keys.

@@ -1,5 +1,5 @@
-//! Builds the request of a call. Inputs only ever become values: they cannot change the host, leave the operation's
-//! path or add a header.
+//! Builds the request of a call. Inputs only ever become values: they cannot change the host, leave
+//! the operation's path or add a header.
 
 use super::shape::{Piece, Values};
 use super::{Call, Encoding, Operation};
@@ -86,7 +86,8 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
             Piece::Literal(literal) => path.push_str(literal),
             Piece::Value(expression) => {
                 let value = values.eval(expression)?.unwrap_or(Value::Null).to_text();
-                // Some servers decode a path before they resolve it, so encoding the slashes is not enough.
+                // Some servers decode a path before they resolve it, so encoding the slashes is not
+                // enough.
                 let mut segments = value.split(['/', '\\']);
                 if segments.any(|segment| segment.chars().all(|c| c == '.')) {
                     return Err(format!(
@@ -97,7 +98,8 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
                 }
                 let keeps_slashes =
                     operation.inputs.iter().any(|one| one.slashes && one.name == expression.source);
-                // Some servers ignore what follows a semicolon in a segment, and some decode a path twice.
+                // Some servers ignore what follows a semicolon in a segment, and some decode a path
+                // twice.
                 if keeps_slashes && value.contains([';', '%']) {
                     return Err(format!(
                         "`{}` is {:?}, but a path with slashes cannot contain `;` or `%`",

@@ -63,7 +63,8 @@ impl Call<'_> {
         rule.is_some_and(|rule| self.eval(rule, response) == Ok(Value::Bool(true)))
     }
 
-    /// How long the rule `retry_after` says to wait; zero unless it gives a positive number of seconds.
+    /// How long the rule `retry_after` says to wait; zero unless it gives a positive number of
+    /// seconds.
     pub fn retry_after(&self, response: &Response) -> Duration {
         let rule = self.rule(|rules| &rules.retry_after);
         let value = rule.and_then(|rule| self.eval(rule, response).ok());
@@ -77,7 +78,8 @@ impl Call<'_> {
         let eval = |rule: &Expression| self.eval(rule, response);
         let is_success = (200..300).contains(&response.status);
 
-        // A rule can accept a 4xx response, such as "already exists", but only if it looks at the status.
+        // A rule can accept a 4xx response, such as "already exists", but only if it looks at the
+        // status.
         let done = self
             .rule(|rules| &rules.done)
             .filter(|rule| is_success || rule.roots().contains("status"));

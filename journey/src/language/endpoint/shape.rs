@@ -129,7 +129,8 @@ impl Shape {
         })
     }
 
-    /// Fills in the values. Entries that need an omitted input are left out, as is a list or map that loses all of its entries.
+    /// Fills in the values. Entries that need an omitted input are left out, as is a list or map
+    /// that loses all of its entries.
     pub fn fill(&self, values: &Values<'_>) -> Result<Option<Value>, String> {
         Ok(match self {
             Shape::Constant(value) => Some(value.clone()),

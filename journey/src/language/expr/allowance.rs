@@ -63,7 +63,8 @@ fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
 /// allowance for regular expressions.
 ///
 /// # Errors
-/// The allowance was exceeded. The result of `parse` is discarded, because it may have misreported this as a syntax error.
+/// The allowance was exceeded. The result of `parse` is discarded, because it may have misreported
+/// this as a syntax error.
 pub fn limited<T>(parse: impl FnOnce() -> T) -> Result<T, String> {
     let allowance = match Allowance::current() {
         Allowance::Unset => Allowance::Limited(Arc::default()),
@@ -90,7 +91,8 @@ pub(crate) fn shared<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T +
     move || allowance.run(work)
 }
 
-/// Charges an expression's text or a pattern's memory to the allowance. Once the allowance is exceeded, every later call fails too.
+/// Charges an expression's text or a pattern's memory to the allowance. Once the allowance is
+/// exceeded, every later call fails too.
 pub(super) fn spend(source_bytes: usize, pattern_bytes: usize) -> Result<(), String> {
     let paid = with_spent(|spent| {
         spent.source_bytes += source_bytes;
@@ -126,7 +128,8 @@ mod tests {
     use crate::language::compile::{Journey, Known};
     use crate::reports::marks::{Conditions, Sources};
 
-    /// Whether parsing exceeds the allowance. Only 1 MiB of it is left, so that the test need not compile hundreds of patterns.
+    /// Whether parsing exceeds the allowance. Only 1 MiB of it is left, so that the test need not
+    /// compile hundreds of patterns.
     fn is_refused(parse: impl FnOnce() -> bool) -> bool {
         let result = limited(|| {
             spend(0, PATTERN_BYTES - (1 << 20)).unwrap();

@@ -1,5 +1,5 @@
-//! The parts of expressions that concern audiences: `in_audience` in journeys, and `count`, `sum` and the rules for `now` in
-//! an audience's own condition.
+//! The parts of expressions that concern audiences: `in_audience` in journeys, and `count`, `sum`
+//! and the rules for `now` in an audience's own condition.
 
 use super::division::operands;
 use super::eval::Eval;
@@ -31,7 +31,8 @@ pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     })
 }
 
-/// Replaces each argument in the calls of these functions. `rewrite` receives its position and its text.
+/// Replaces each argument in the calls of these functions. `rewrite` receives its position and its
+/// text.
 pub(super) fn rewrite_arguments<'a>(
     source: &'a str,
     names: &[&str],
@@ -71,7 +72,8 @@ pub(super) fn rewrite_arguments<'a>(
     Cow::Owned(quoted)
 }
 
-/// Splits the text after an opening parenthesis into arguments, and returns the offset of the closing one.
+/// Splits the text after an opening parenthesis into arguments, and returns the offset of the
+/// closing one.
 pub(super) fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
     let bytes = inside.as_bytes();
     let mut found = Vec::new();
@@ -214,7 +216,8 @@ fn is_fixed(node: &Node) -> bool {
     }
 }
 
-/// Whether `now` is only compared with fixed values, so that the times at which the result can change are known.
+/// Whether `now` is only compared with fixed values, so that the times at which the result can
+/// change are known.
 fn uses_now_simply(node: &Node) -> bool {
     match (compared_with_now(node), node) {
         (Some(other), _) => is_fixed(other),
@@ -237,7 +240,8 @@ fn reads_zone(node: &Node) -> bool {
         || operands(node).into_iter().any(reads_zone)
 }
 
-/// The calls that may select a customer for having no such signal. A use that is not recognised is assumed to.
+/// The calls that may select a customer for having no such signal. A use that is not recognised is
+/// assumed to.
 fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
     match node {
         Node::Measure(_) if !is_negated => Vec::new(),
@@ -319,8 +323,8 @@ fn literal_texts(node: &Node) -> Vec<&str> {
 }
 
 impl Expression {
-    /// The string literals that describe signals whose absence an audience may select, such as `news` in
-    /// `!happened(email.sent, signal.data.template == "news")`.
+    /// The string literals that describe signals whose absence an audience may select, such as
+    /// `news` in `!happened(email.sent, signal.data.template == "news")`.
     pub fn negated_texts(&self) -> Vec<&str> {
         negated_measures(&self.node, false)
             .into_iter()
@@ -329,7 +333,8 @@ impl Expression {
             .collect()
     }
 
-    /// Whether the emails that a customer was sent, opened or clicked are enough to make the condition false.
+    /// Whether the emails that a customer was sent, opened or clicked are enough to make the
+    /// condition false.
     pub(crate) fn is_ruled_out_by_email(&self, base: &Base, scope: &Scope<'_>) -> bool {
         fails_by_email(&self.node, false, base, scope)
     }

@@ -1,7 +1,8 @@
 //! Evaluates many expressions against one large input, such as the events of a webhook.
 //!
-//! The usual limit on a list's length does not apply here, only the cost budget. A macro that picks elements by a field, as
-//! in `body.rows.filter(row, row.id == item.id)`, uses an index, so that looking up every item takes linear time overall.
+//! The usual limit on a list's length does not apply here, only the cost budget. A macro that picks
+//! elements by a field, as in `body.rows.filter(row, row.id == item.id)`, uses an index, so that
+//! looking up every item takes linear time overall.
 
 use super::eval::Eval;
 use super::tree::{Macro, MacroKind, Node, Op, Path};
@@ -31,16 +32,18 @@ pub struct Batch {
 pub struct Exceeded(pub String);
 
 impl Batch {
-    /// `cost` is the budget of all evaluations together. Each name in `constants` must have the same value in all of them.
+    /// `cost` is the budget of all evaluations together. Each name in `constants` must have the
+    /// same value in all of them.
     pub fn new(constants: &'static [&'static str], cost: u64) -> Batch {
         Batch { constants, left: Cell::new(cost), indexes: RefCell::default() }
     }
 
-    /// Like [`Expression::eval_with`], but always reports an exceeded limit, even if an operator such as `||` or a missing
-    /// value would have masked the error.
+    /// Like [`Expression::eval_with`], but always reports an exceeded limit, even if an operator
+    /// such as `||` or a missing value would have masked the error.
     ///
     /// # Errors
-    /// The expression or the whole batch has exceeded its budget, or a decoder's input is too large.
+    /// The expression or the whole batch has exceeded its budget, or a decoder's input is too
+    /// large.
     pub fn eval(
         &self,
         expression: &Expression,

@@ -1,4 +1,5 @@
-//! Evaluates expressions outside journeys, against named values such as the `body` and `headers` of a request.
+//! Evaluates expressions outside journeys, against named values such as the `body` and `headers` of
+//! a request.
 
 use super::eval::Eval;
 use super::lower::Lowering;
@@ -64,8 +65,8 @@ impl Expression {
         self.found.decodes
     }
 
-    /// Evaluates the expression with `bindings` in place of a journey's signal, customer and facts. Any other name is
-    /// unknown, including `now`.
+    /// Evaluates the expression with `bindings` in place of a journey's signal, customer and facts.
+    /// Any other name is unknown, including `now`.
     ///
     /// # Errors
     /// As [`Expression::eval`].

@@ -1,7 +1,8 @@
 //! Finds divisions that may silently drop a fraction.
 //!
-//! Dividing two whole numbers truncates, and a number from data is whole or not depending on whether the sender wrote `3`
-//! or `3.0`. Lint warns wherever both operands may be whole and at least one comes from data.
+//! Dividing two whole numbers truncates, and a number from data is whole or not depending on
+//! whether the sender wrote `3` or `3.0`. Lint warns wherever both operands may be whole and at
+//! least one comes from data.
 
 use super::functions::Function;
 use super::tree::{Node, Op, Root};
@@ -14,7 +15,8 @@ pub(super) type Fractional<'a> = BTreeSet<&'a str>;
 /// The dividend and divisor of each division that may truncate, formatted for a warning.
 pub(super) fn truncating(node: &Node, fractional: &Fractional<'_>) -> Vec<(String, String)> {
     let mut found = Vec::new();
-    // Each node is paired with whether it is the argument of `int(…)`, which says that truncation is intended.
+    // Each node is paired with whether it is the argument of `int(…)`, which says that truncation
+    // is intended.
     let mut pending = vec![(node, false)];
     while let Some((node, intended)) = pending.pop() {
         if let Node::Binary(Op::Divide, sides) = node

@@ -61,7 +61,8 @@ pub(crate) fn member<'v>(value: &'v Value, name: &str) -> Option<Cow<'v, Value>>
     }
 }
 
-/// Selects a nested value, such as a field, by calling `part`. Nothing is copied if `value` is borrowed.
+/// Selects a nested value, such as a field, by calling `part`. Nothing is copied if `value` is
+/// borrowed.
 pub(crate) fn descend<'v>(
     value: Cow<'v, Value>,
     part: impl FnOnce(&Value) -> Option<Cow<'_, Value>>,
@@ -96,7 +97,8 @@ impl Expression {
         }
     }
 
-    /// Removes `name` from the facts and built-in names that the expression reports, because it is a Liquid variable.
+    /// Removes `name` from the facts and built-in names that the expression reports, because it is
+    /// a Liquid variable.
     pub(crate) fn treat_as_variable(&mut self, name: &str) {
         let is_other = |path: &FactPath| path.0.first().is_none_or(|root| root != name);
         self.found.facts.retain(is_other);

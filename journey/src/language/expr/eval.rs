@@ -1,8 +1,8 @@
 //! Evaluates an expression within a budget. The result is a value, unknown or an error.
 //!
-//! An operator with an unknown operand is unknown. Unknown takes precedence over an error, because the missing value may
-//! still resolve the error. `&&`, `||`, `all` and `any` ignore both if another operand decides the result: `x || true` is
-//! true even if `x` is unknown or fails.
+//! An operator with an unknown operand is unknown. Unknown takes precedence over an error, because
+//! the missing value may still resolve the error. `&&`, `||`, `all` and `any` ignore both if
+//! another operand decides the result: `x || true` is true even if `x` is unknown or fails.
 
 use super::embedded::Embedded;
 use super::functions::{self, Function};
@@ -136,8 +136,9 @@ impl<'a> Eval<'a> {
         self.added(node, value)
     }
 
-    /// In lenient mode, re-evaluates a concatenation of fields as a sum, because the caller needs a number. If `a` is `"1"`
-    /// and `b` is `"2"`, `a + b` gives 3 instead of `"12"`. Other values are returned unchanged.
+    /// In lenient mode, re-evaluates a concatenation of fields as a sum, because the caller needs a
+    /// number. If `a` is `"1"` and `b` is `"2"`, `a + b` gives 3 instead of `"12"`. Other values
+    /// are returned unchanged.
     fn added(&mut self, node: &'a Node, value: Cow<'a, Value>) -> Out<'a> {
         match node {
             _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
@@ -226,7 +227,8 @@ impl<'a> Eval<'a> {
                 None => Err(Miss::Unknown(vec![path.text.clone()])),
             },
             Node::Local => {
-                // `Node::Local` occurs only inside a macro, which pushes its loop variable before it evaluates its body.
+                // `Node::Local` occurs only inside a macro, which pushes its loop variable before
+                // it evaluates its body.
                 let value = self.locals.last().cloned().unwrap_or(Cow::Owned(Value::Null));
                 if let Cow::Owned(made) = &value {
                     self.charge(size(made))?;
@@ -307,7 +309,8 @@ impl<'a> Eval<'a> {
         }
     }
 
-    /// Evaluates `&&` or `||`. `decides` is the value that short-circuits: false for `&&`, true for `||`.
+    /// Evaluates `&&` or `||`. `decides` is the value that short-circuits: false for `&&`, true for
+    /// `||`.
     fn logic(&mut self, operands: &'a [Node], decides: bool) -> Out<'a> {
         let mut miss = None;
         for operand in operands {
@@ -398,7 +401,8 @@ impl<'a> Eval<'a> {
         }))
     }
 
-    /// Whether two values are equal; values of different kinds are not, numbers are compared as numbers.
+    /// Whether two values are equal; values of different kinds are not, numbers are compared as
+    /// numbers.
     pub(super) fn equal(&mut self, left: &Value, right: &Value) -> Result<bool, Miss> {
         self.charge(1)?;
         Ok(match (left, right) {

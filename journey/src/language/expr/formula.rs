@@ -1,4 +1,5 @@
-//! Arithmetic on named numbers, for reports. It has the syntax of expressions, but division keeps the fraction.
+//! Arithmetic on named numbers, for reports. It has the syntax of expressions, but division keeps
+//! the fraction.
 
 use super::tree::{Node, Op};
 use super::{Expression, Refused, refused};
@@ -42,8 +43,8 @@ impl Formula {
         &self.names
     }
 
-    /// The result, given a value for each of the [`names`](Formula::names). There is none if a value is missing, or
-    /// after a division by zero or an overflow.
+    /// The result, given a value for each of the [`names`](Formula::names). There is none if a
+    /// value is missing, or after a division by zero or an overflow.
     pub fn evaluate(&self, values: &[Option<f64>]) -> Option<f64> {
         self.root.evaluate(values)
     }

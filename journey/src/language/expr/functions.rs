@@ -49,7 +49,8 @@ pub(super) enum TimePart {
     Milliseconds,
 }
 
-/// Each function's name, variant, and minimum and maximum number of arguments. A method's receiver is its first argument.
+/// Each function's name, variant, and minimum and maximum number of arguments. A method's receiver
+/// is its first argument.
 const FUNCTIONS: &[(&str, Function, usize, usize)] = &[
     ("size", Function::Size, 1, 1),
     ("contains", Function::Contains, 2, 2),

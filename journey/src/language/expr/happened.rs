@@ -9,7 +9,8 @@ use std::borrow::Cow;
 
 pub(super) const NAME: &str = "happened";
 
-/// The arguments of one call. They are literals, so that the types to record are known when a journey is published.
+/// The arguments of one call. They are literals, so that the types to record are known when a
+/// journey is published.
 #[derive(Debug)]
 pub(super) struct Happened {
     pub(super) kind: String,
@@ -22,7 +23,8 @@ fn is_condition(argument: &str) -> bool {
     argument.contains("signal.") || argument.contains("signal[")
 }
 
-/// Puts quotes around bare arguments. A period such as `30d`, or a type with a hyphen, is not valid CEL without them.
+/// Puts quotes around bare arguments. A period such as `30d`, or a type with a hyphen, is not valid
+/// CEL without them.
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
     rewrite_arguments(source, &[NAME], |place, argument| match argument.trim() {

@@ -77,15 +77,17 @@ pub(super) fn prefers_numbers(op: Op, nodes: &[Node; 2], values: [&Value; 2]) ->
     match op {
         _ if nodes.iter().any(names_null) => false,
         Op::In => matches!(values[1], Value::List(items) if items.iter().any(is_number)),
-        // Two numeric strings may be IDs such as "007" and "7", so convert them only if one operand is already a number.
+        // Two numeric strings may be IDs such as "007" and "7", so convert them only if one operand
+        // is already a number.
         Op::Equal | Op::NotEqual | Op::Add => has_number,
         Op::Multiply | Op::Divide | Op::Modulo => true,
         _ => has_number || nodes.iter().all(is_data),
     }
 }
 
-/// Converts the operands of an operation that [prefers numbers](prefers_numbers). `*`, `/` and `%` always convert them,
-/// `in` never does, and other operators do so only if at least one operand is a number or a numeric string.
+/// Converts the operands of an operation that [prefers numbers](prefers_numbers). `*`, `/` and `%`
+/// always convert them, `in` never does, and other operators do so only if at least one operand is
+/// a number or a numeric string.
 pub(super) fn operands<'a>(
     op: Op,
     nodes: &[Node; 2],

@@ -14,7 +14,8 @@ use std::sync::Arc;
 /// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
 pub(super) struct Journey {
     outline: Option<Arc<Outline>>,
-    /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must happen at most once.
+    /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must
+    /// happen at most once.
     owner: OnceCell<Option<String>>,
 }
 
@@ -58,7 +59,8 @@ pub(super) fn path<'a>(
         }
         Root::Execution => execution(scope, journey, fields),
         Root::Now => fields.is_empty().then_some(Cow::Owned(Value::Timestamp(scope.now))),
-        // An awaited action's status and result are each stored as one fact. The result may have nested fields.
+        // An awaited action's status and result are each stored as one fact. The result may have
+        // nested fields.
         Root::Action if fields.get(1).is_some_and(|field| field == "result") => {
             let facts = &scope.execution?.facts;
             let given = facts.get(&format!("action.{}.result", fields.first()?))?;
@@ -111,8 +113,8 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
     }
 }
 
-/// Resolves a `customer.…` path. `customer.id` is the key that the customer had when the execution started, even after a
-/// merge. All other fields come from [`Customer::field`].
+/// Resolves a `customer.…` path. `customer.id` is the key that the customer had when the execution
+/// started, even after a merge. All other fields come from [`Customer::field`].
 ///
 /// [`Customer::field`]: crate::customers::customer::Customer::field
 fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {

@@ -1,5 +1,5 @@
-//! Lowers the parser's tree to the evaluation tree. It limits size and depth, and rejects nested macros and unknown
-//! functions. `lookup` resolves names later.
+//! Lowers the parser's tree to the evaluation tree. It limits size and depth, and rejects nested
+//! macros and unknown functions. `lookup` resolves names later.
 
 use super::Decoder;
 use super::audience;
@@ -102,7 +102,8 @@ impl Lowering {
                 "`{}{{…}}` would create a message; only maps {{\"key\": value}} are supported",
                 made.type_name
             )),
-            // Macros are disabled in the parser, so it produces no comprehensions. `Unspecified` marks a parse error.
+            // Macros are disabled in the parser, so it produces no comprehensions. `Unspecified`
+            // marks a parse error.
             Expr::Comprehension(_) | Expr::Unspecified => Err("is incomplete".to_owned()),
         }
     }
@@ -115,8 +116,8 @@ impl Lowering {
         self.lower(expr, depth + 1).map(Box::new)
     }
 
-    /// Lowers a path such as `a.b["c"]`. Returns `None` if `expr` is not such a path, or starts with a macro's loop
-    /// variable.
+    /// Lowers a path such as `a.b["c"]`. Returns `None` if `expr` is not such a path, or starts
+    /// with a macro's loop variable.
     fn path(&mut self, expr: &IdedExpr) -> Result<Option<Node>, String> {
         let mut segments = Vec::new();
         let mut at = expr;

@@ -53,7 +53,8 @@ pub(super) fn observe(node: &Node, holds: bool, base: &Base, scope: &Scope<'_>) 
     }
 }
 
-/// Splits a comparison into the side that reads data, the words for its operator, and the other side.
+/// Splits a comparison into the side that reads data, the words for its operator, and the other
+/// side.
 fn comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
     let Node::Binary(op, sides) = node else {
         return None;
@@ -153,7 +154,8 @@ impl Observer<'_> {
     }
 }
 
-/// A value on one line. Text is quoted if its bare form would hide something, such as a trailing space.
+/// A value on one line. Text is quoted if its bare form would hide something, such as a trailing
+/// space.
 fn display(value: &Value, quote: bool) -> String {
     let is_plain = |text: &str| {
         !text.is_empty()

@@ -1,8 +1,9 @@
 //! Compiles the pattern of `matches`.
 //!
-//! CEL prescribes RE2 syntax. The `regex` crate reads nearly the same syntax, but its `\w`, `\d`, `\s` and `\b` cover all
-//! of Unicode, so they match more than the author expects and make short patterns too large. Patterns are therefore
-//! translated before they are compiled. `.`, `\p{…}` and literals are Unicode in both dialects.
+//! CEL prescribes RE2 syntax. The `regex` crate reads nearly the same syntax, but its `\w`, `\d`,
+//! `\s` and `\b` cover all of Unicode, so they match more than the author expects and make short
+//! patterns too large. Patterns are therefore translated before they are compiled. `.`, `\p{…}` and
+//! literals are Unicode in both dialects.
 
 use super::allowance;
 use crate::problem::short;
@@ -60,8 +61,8 @@ fn explain(pattern: &str, error: &BuildError) -> String {
     format!("`{pattern}` is not a valid regular expression: {reason}")
 }
 
-/// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The outer error means that the
-/// allowance has run out.
+/// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The
+/// outer error means that the allowance has run out.
 fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
     let limits = Regex::config().nfa_size_limit(Some(MAX_BYTES)).hybrid_cache_capacity(MAX_BYTES);
     let built = Regex::builder()
@@ -72,7 +73,8 @@ fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, Strin
     Ok(built)
 }
 
-/// RE2's meaning of a class escape. The `regex` crate nests classes, so these also work inside `[…]`.
+/// RE2's meaning of a class escape. The `regex` crate nests classes, so these also work inside
+/// `[…]`.
 fn ascii_class(escape: char) -> Option<&'static str> {
     Some(match escape {
         'd' => "[0-9]",

@@ -1,4 +1,5 @@
-//! Splits a condition's source text at top-level `&&` or `||` operators, outside brackets and strings.
+//! Splits a condition's source text at top-level `&&` or `||` operators, outside brackets and
+//! strings.
 
 /// The operator that joins the parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -7,7 +8,8 @@ pub(super) enum Joined {
     Any,
 }
 
-/// Splits `source`, or returns it as a single part. Redundant parentheses are ignored, so `a && (b && c)` has three parts.
+/// Splits `source`, or returns it as a single part. Redundant parentheses are ignored, so
+/// `a && (b && c)` has three parts.
 pub(super) fn parts(source: &str) -> (Joined, Vec<&str>) {
     let (joined, parts) = once(source);
     if parts.len() < 2 {

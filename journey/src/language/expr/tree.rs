@@ -35,7 +35,8 @@ pub(super) enum Node {
 }
 
 impl Node {
-    /// Whether the node contains a path that starts with `root`, outside the filters of `happened`, `count` and `sum`.
+    /// Whether the node contains a path that starts with `root`, outside the filters of `happened`,
+    /// `count` and `sum`.
     pub(super) fn reads(&self, root: Root) -> bool {
         let reads = |node: &Node| node.reads(root);
         match self {

@@ -1,5 +1,5 @@
-//! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element. Like `&&` and `||`, `all` and `any` ignore
-//! an unknown element if another one decides the result.
+//! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element. Like `&&` and `||`,
+//! `all` and `any` ignore an unknown element if another one decides the result.
 
 use super::Miss;
 use super::eval::{Eval, Out, size, truth, worse};
@@ -102,7 +102,8 @@ struct Collected {
     count: usize,
     decided: bool,
     miss: Option<Miss>,
-    /// The missing paths so far. A set, so that a path is reported once however many elements lack it.
+    /// The missing paths so far. A set, so that a path is reported once however many elements lack
+    /// it.
     named: BTreeSet<String>,
 }
 
@@ -112,8 +113,8 @@ impl Collected {
     fn miss(&mut self, miss: Miss) -> Result<(), Miss> {
         match miss {
             Miss::Unknown(paths) => self.named.extend(paths),
-            // Continuing is cheap even if the error is an exhausted budget, because the remaining elements then fail
-            // quickly too.
+            // Continuing is cheap even if the error is an exhausted budget, because the remaining
+            // elements then fail quickly too.
             error => self.miss = Some(worse(self.miss.take(), error)),
         }
         Ok(())

@@ -1,4 +1,5 @@
-//! Infers example values that would satisfy a condition. They are a starting point and are not guaranteed to match.
+//! Infers example values that would satisfy a condition. They are a starting point and are not
+//! guaranteed to match.
 
 use super::Expression;
 use super::tree::{Node, Op, Path};

@@ -18,7 +18,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         }
     }
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
-        // A stage with `otherwise` branches on the current membership, and does not wait for a change.
+        // A stage with `otherwise` branches on the current membership, and does not wait for a
+        // change.
         if stage.transitions.iter().any(|way| way.otherwise) {
             continue;
         }

@@ -1,4 +1,5 @@
-//! Finds branches that leave some customers with nowhere to go, and transitions that `otherwise` pre-empts.
+//! Finds branches that leave some customers with nowhere to go, and transitions that `otherwise`
+//! pre-empts.
 
 use crate::customers::customer::Customer;
 use crate::data::signal::Identifier;
@@ -49,7 +50,8 @@ fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
     needed?.into_iter().find(|path| path.starts_with("customer."))
 }
 
-/// Whether a transition waits for a signal or a delay in a stage that `otherwise` always leaves on arrival.
+/// Whether a transition waits for a signal or a delay in a stage that `otherwise` always leaves on
+/// arrival.
 fn is_preempted(stage: &Stage, way: &Transition) -> bool {
     let delays = |way: &Transition| {
         matches!(way.trigger, Trigger::At(_)) || way.when.iter().any(|when| when.uses("action"))

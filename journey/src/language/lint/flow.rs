@@ -1,4 +1,5 @@
-//! Finds unreachable stages, dead ends, loops that never wait, and deadlines that lead to their own stage.
+//! Finds unreachable stages, dead ends, loops that never wait, and deadlines that lead to their own
+//! stage.
 
 use crate::data::value::Value;
 use crate::language::compiled::{Compiled, Stage, Trigger};

@@ -61,7 +61,8 @@ fn own_signal(
     }
 }
 
-/// Warns about a condition without a trigger that waits for a period to run out. No timer evaluates it at that moment.
+/// Warns about a condition without a trigger that waits for a period to run out. No timer evaluates
+/// it at that moment.
 fn expiring(when: Option<&Expression>, place: &Location, problems: &mut Problems) {
     if when.is_some_and(Expression::turns_true_with_time) {
         problems.warning(

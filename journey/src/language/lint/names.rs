@@ -213,7 +213,8 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Warns if an expression that runs before the execution starts reads variables, facts, action results or `execution`.
+    /// Warns if an expression that runs before the execution starts reads variables, facts, action
+    /// results or `execution`.
     fn before_the_start(&mut self, expression: &Expression, place: &Location, what: &str) {
         let early = ["vars", "execution", "action"].into_iter().find(|root| expression.uses(root));
         let fact = expression.mentions().first().map(ToString::to_string);
@@ -316,7 +317,8 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Warns about a fact whose application and object differ by case alone from those of a signal type that the journey names.
+    /// Warns about a fact whose application and object differ by case alone from those of a signal
+    /// type that the journey names.
     fn fact(&mut self, path: &FactPath, place: &Location) {
         for length in (2..path.0.len()).rev() {
             let object = path.0[..length].join(".");

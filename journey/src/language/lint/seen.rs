@@ -1,5 +1,5 @@
-//! Warns of signal types, fields and customer attributes that the workspace has never received, and of text that is
-//! compared with a number.
+//! Warns of signal types, fields and customer attributes that the workspace has never received, and
+//! of text that is compared with a number.
 
 use crate::customers::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED};
 use crate::data::reading::sources_of;
@@ -28,7 +28,8 @@ pub(crate) struct Uses {
 
 /// Reports each name once, where it is first used.
 pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut Problems) {
-    // Until an application sends signals, only attributes can be checked, such as those of imported customers.
+    // Until an application sends signals, only attributes can be checked, such as those of imported
+    // customers.
     let has_signals = seen.types.keys().any(|kind| !is_built_in(kind));
     if !has_signals && seen.customer.paths.is_empty() {
         return;
@@ -202,7 +203,8 @@ impl<'a> Lint<'a> {
         }
     }
 
-    /// Checks that a field of `signal.data` has been received: in the signal types of the enclosing rule or, outside a rule, in any type.
+    /// Checks that a field of `signal.data` has been received: in the signal types of the enclosing
+    /// rule or, outside a rule, in any type.
     fn data(&self, path: &[String], place: &Location) -> Option<Finding> {
         let kinds = self.types_of_rule(place);
         let fields: Vec<&Fields> = if kinds.is_empty() {
@@ -274,8 +276,8 @@ fn missing(path: &[String], lists: &[&Fields]) -> Option<(String, Option<String>
     Some((missing, similar))
 }
 
-/// Finds a known name of which `name` may be a typo. This is stricter than `problem::nearest`: `order.paid` may well be meant
-/// even though only `order.placed` has arrived so far.
+/// Finds a known name of which `name` may be a typo. This is stricter than `problem::nearest`:
+/// `order.paid` may well be meant even though only `order.placed` has arrived so far.
 fn similar<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> Option<&'n String> {
     let name = name.to_lowercase();
     let most = if name.len() < 6 { 1 } else { 2 };

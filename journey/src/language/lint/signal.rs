@@ -1,5 +1,6 @@
-//! Finds uses of `signal` where there is none: in anything caused by a timer, a condition or a manual operation. A use
-//! that can never work is an error, because it would never fire or would raise an incident in every execution.
+//! Finds uses of `signal` where there is none: in anything caused by a timer, a condition or a
+//! manual operation. A use that can never work is an error, because it would never fire or would
+//! raise an incident in every execution.
 
 use super::templates;
 use crate::language::compiled::{Action, Compiled, FactPath, Stage, Transition, Trigger};
@@ -118,8 +119,9 @@ impl Signals<'_> {
         self.actions(actions, &way.actions, why);
     }
 
-    /// Warns about a signal that may arrive before its `when` is true. With `on`, the condition is tested only when the signal
-    /// arrives. If it reads a fact or result that arrives later, the signal is lost unless another transition takes it.
+    /// Warns about a signal that may arrive before its `when` is true. With `on`, the condition is
+    /// tested only when the signal arrives. If it reads a fact or result that arrives later, the
+    /// signal is lost unless another transition takes it.
     fn moment(&mut self, written: &definition::Transition, way: &Transition, stage: &Stage) {
         let (Trigger::Any(kinds), Some(when), Some(_)) = (&way.trigger, &way.when, way.to) else {
             return;
@@ -148,7 +150,8 @@ impl Signals<'_> {
         );
     }
 
-    /// Checks an `all` or `sequence` transition, whose `when` may become true after its last signal, with no signal in scope.
+    /// Checks an `all` or `sequence` transition, whose `when` may become true after its last
+    /// signal, with no signal in scope.
     fn pattern(&mut self, written: &definition::Transition, way: &Transition) {
         let Some(when) = &way.when else { return };
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);

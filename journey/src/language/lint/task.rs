@@ -1,4 +1,5 @@
-//! Finds conditions that test a task's result for a value that is not among its outcomes, and results that share a name.
+//! Finds conditions that test a task's result for a value that is not among its outcomes, and
+//! results that share a name.
 
 use crate::data::value::Value;
 use crate::executions::task::OUTCOMES;
@@ -60,7 +61,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// Warns about a stage that starts two actions with one `await` name, because only the later one's result counts.
+/// Warns about a stage that starts two actions with one `await` name, because only the later one's
+/// result counts.
 fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     let mut first: BTreeMap<(&str, &str), Vec<Part<'_>>> = BTreeMap::new();
     for (written, action) in super::actions(definition, compiled) {

@@ -10,7 +10,8 @@ const MESSAGE_BYTES: usize = 64 << 20;
 /// Output is copied about this many times, as it is assembled, encoded and sent.
 const OUTPUT_COPIES: usize = 4;
 
-/// The bytes that are left for one message, shared by all clones. Once the budget is exceeded, every later charge fails too.
+/// The bytes that are left for one message, shared by all clones. Once the budget is exceeded,
+/// every later charge fails too.
 #[derive(Clone, Debug)]
 pub struct Budget(Rc<Cell<Option<usize>>>);
 

@@ -1,4 +1,5 @@
-//! Recognises the merge tags of other products, which would otherwise reach customers as they are written.
+//! Recognises the merge tags of other products, which would otherwise reach customers as they are
+//! written.
 
 use crate::problem::short;
 use regex::{Match, Regex};
@@ -65,7 +66,8 @@ pub(crate) fn starts_with_relay_tag(url: &str) -> bool {
     first(url, true).is_some_and(|found| found.start() == 0)
 }
 
-/// Whether a URL started with a relay's tag before Markdown encoded it or removed its angle brackets.
+/// Whether a URL started with a relay's tag before Markdown encoded it or removed its angle
+/// brackets.
 pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
     let decoded = url.replace("%5B", "[").replace("%5D", "]").replace("%7C", "|");
     starts_with_relay_tag(&decoded) || starts_with_relay_tag(&format!("<{url}>"))

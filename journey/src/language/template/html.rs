@@ -14,8 +14,8 @@ pub enum Token<'a> {
     Tag(Tag<'a>),
     /// The content of a `script`, `style`, `title` or `textarea` element.
     RawText(&'a str),
-    /// A comment or doctype. Outlook reads the markup in a conditional comment (`<!--[if mso]>`), so only its opening and
-    /// closing parts are comments here.
+    /// A comment or doctype. Outlook reads the markup in a conditional comment (`<!--[if mso]>`),
+    /// so only its opening and closing parts are comments here.
     Comment(&'a str),
 }
 
@@ -58,7 +58,8 @@ impl<'a> Tag<'a> {
         found.map(|attribute| attribute.value)
     }
 
-    /// The tag's source, with each attribute replaced by the text that `edit` returns for it. An empty text removes it.
+    /// The tag's source, with each attribute replaced by the text that `edit` returns for it. An
+    /// empty text removes it.
     pub fn rewrite(&self, mut edit: impl FnMut(&Attribute<'a>) -> Option<String>) -> String {
         let mut rewritten = String::with_capacity(self.source.len());
         let mut copied = 0;
@@ -75,7 +76,8 @@ impl<'a> Tag<'a> {
         rewritten
     }
 
-    /// Reads the tag at the start of `html`. A tag that is never closed takes the rest of the input.
+    /// Reads the tag at the start of `html`. A tag that is never closed takes the rest of the
+    /// input.
     fn read(html: &'a str) -> Tag<'a> {
         let until = |from: usize, stop: &dyn Fn(char) -> bool| {
             html[from..].find(stop).map_or(html.len(), |n| from + n)

@@ -1,4 +1,5 @@
-//! Finds links that an expression builds with `+`. The result is a single value, so its parts cannot be encoded.
+//! Finds links that an expression builds with `+`. The result is a single value, so its parts
+//! cannot be encoded.
 
 use super::html::{self, Token};
 use super::{CLOSE, Marked, OPEN, Template, url};

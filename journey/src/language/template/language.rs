@@ -1,4 +1,5 @@
-//! Chooses the language and time zone of a message: the customer's, then the journey's, then the workspace's.
+//! Chooses the language and time zone of a message: the customer's, then the journey's, then the
+//! workspace's.
 
 use crate::customers::customer::Customer;
 use crate::data::reading;
@@ -50,7 +51,8 @@ impl Base {
         self
     }
 
-    /// Makes formats ignore the customer's zone and language, for texts that colleagues or other systems read.
+    /// Makes formats ignore the customer's zone and language, for texts that colleagues or other
+    /// systems read.
     pub fn for_staff(mut self) -> Base {
         self.formats.ignores_customer = true;
         self
@@ -88,7 +90,8 @@ pub fn of_customer(customer: &Customer) -> Option<String> {
     tags.reduce(|first, next| if refines(&next, &first) { next } else { first })
 }
 
-/// The usual spelling of a language tag: `de_de` and `de_DE.UTF-8` become `de-DE`. `None` if it is not a tag.
+/// The usual spelling of a language tag: `de_de` and `de_DE.UTF-8` become `de-DE`. `None` if it is
+/// not a tag.
 pub fn normalize(tag: &str) -> Option<String> {
     let tag = tag.split(['.', '@', ',', ';']).next()?.trim();
     let mut parts = tag.split(['-', '_']);

@@ -9,8 +9,8 @@ use super::{Budget, OverBudget, escape_html, url};
 use crate::problem::short;
 use std::fmt::Write as _;
 
-/// Opens a marker, which holds the index of a value. Unicode reserves this character and [`CLOSE`] for internal use, and
-/// neither means anything in Markdown or HTML.
+/// Opens a marker, which holds the index of a value. Unicode reserves this character and [`CLOSE`]
+/// for internal use, and neither means anything in Markdown or HTML.
 pub const OPEN: char = '\u{FDD0}';
 /// Closes a marker.
 pub const CLOSE: char = '\u{FDD1}';
@@ -74,7 +74,8 @@ impl Marked {
         self.values.get(index.parse::<usize>().ok()?)
     }
 
-    /// The whole text as plain text. Values in web addresses are encoded, and all others are left as they are.
+    /// The whole text as plain text. Values in web addresses are encoded, and all others are left
+    /// as they are.
     ///
     /// # Errors
     /// The message exceeds its budget.
@@ -134,8 +135,9 @@ impl Marked {
         Ok(filled)
     }
 
-    /// Replaces each marker with the result of `put`, which receives the output so far, the marker's value and the text after it.
-    /// Each replacement is charged to the budget, because converting Markdown can duplicate a marker.
+    /// Replaces each marker with the result of `put`, which receives the output so far, the
+    /// marker's value and the text after it. Each replacement is charged to the budget, because
+    /// converting Markdown can duplicate a marker.
     fn fill_in_context(
         &self,
         marked: &str,
@@ -170,7 +172,8 @@ impl Marked {
     ) -> Result<String, OverBudget> {
         self.fill_in_context(marked, |before, (value, after)| {
             let word = url::last_word(before);
-            // Charge for rescanning the preceding word, and for the rescan before each part of a joined value.
+            // Charge for rescanning the preceding word, and for the rescan before each part of a
+            // joined value.
             let parts = value.parts.as_deref().unwrap_or_default();
             self.budget.spend(word.len() * URL_READS + parts.len() * value.text.len())?;
             Ok(match url::in_word(word) {

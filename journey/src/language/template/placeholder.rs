@@ -1,4 +1,5 @@
-//! The content of one `{{ … }}`: an expression, optionally followed by fallbacks (`| default: "there"`) and by `| json`.
+//! The content of one `{{ … }}`: an expression, optionally followed by fallbacks
+//! (`| default: "there"`) and by `| json`.
 
 use super::Budget;
 use super::liquid::BYTES_PER_STEP;
@@ -115,8 +116,8 @@ pub(super) fn is_blank(value: &Value) -> bool {
     }
 }
 
-/// Whether an expression failed only because an input is null, as `customer.name.trim()` does. Other errors are mistakes
-/// that a fallback must not hide.
+/// Whether an expression failed only because an input is null, as `customer.name.trim()` does.
+/// Other errors are mistakes that a fallback must not hide.
 fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> bool {
     let mut customer = scope.customer.clone();
     customer.attributes.retain(|_, a| a.value != Value::Null);
@@ -138,7 +139,8 @@ fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> boo
     matches!(expression.eval(base, &without_nulls), Err(Miss::Unknown(_)))
 }
 
-/// Splits at each single `|` outside strings. CEL has no such operator, so no valid expression is split.
+/// Splits at each single `|` outside strings. CEL has no such operator, so no valid expression is
+/// split.
 fn split_at_pipes(source: &str) -> Vec<&str> {
     let bytes = source.as_bytes();
     let mut parts = Vec::new();

@@ -144,7 +144,8 @@ impl Printed {
     }
 }
 
-/// Whether a value after this text is in a URL's host, or is the recipient of `mailto:` or the like.
+/// Whether a value after this text is in a URL's host, or is the recipient of `mailto:` or the
+/// like.
 fn ends_in_authority(text: &str) -> bool {
     match text.split_once("://") {
         Some((_, host)) => !host.contains(['/', '?', '#', ' ', '\n']),
@@ -152,7 +153,8 @@ fn ends_in_authority(text: &str) -> bool {
     }
 }
 
-/// Whether `part` ends inside the value of a URL parameter. `starts_in_one` is whether it starts inside such a value.
+/// Whether `part` ends inside the value of a URL parameter. `starts_in_one` is whether it starts
+/// inside such a value.
 fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
     match part {
         Fragment::Text(text)

@@ -7,7 +7,8 @@ use crate::language::expr::{Expression, Refused};
 /// The syntax of a template. Stored templates keep the syntax that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Syntax {
-    /// Only `{{ … }}`, with `default` and `json`, as before feature level 9. Tags are ordinary text.
+    /// Only `{{ … }}`, with `default` and `json`, as before feature level 9. Tags are ordinary
+    /// text.
     Placeholders,
     /// Liquid's tags and filters, as well as placeholders.
     #[default]
@@ -142,7 +143,8 @@ impl Template {
     }
 }
 
-/// Whether a text has Liquid tags or whitespace control, which [`Syntax::Placeholders`] does not run.
+/// Whether a text has Liquid tags or whitespace control, which [`Syntax::Placeholders`] does not
+/// run.
 pub fn has_tags(source: &str) -> bool {
     let last_end = source.rfind("%}");
     spans(source).any(|span| {
@@ -161,7 +163,8 @@ struct Span<'s> {
     braces: Option<&'s str>,
 }
 
-/// Splits a template after each `{{ … }}`. The last span has no braces. It contains any `{{` that is never closed.
+/// Splits a template after each `{{ … }}`. The last span has no braces. It contains any `{{` that
+/// is never closed.
 fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
     let span = |at: usize| {
         let rest = &source[at..];

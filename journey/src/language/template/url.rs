@@ -24,7 +24,8 @@ pub fn is_link(url: &str) -> bool {
     split_scheme(url).is_some_and(|(scheme, _)| LINK_SCHEMES.contains(&scheme.as_str()))
 }
 
-/// Whether a URL that contains values may be used. `chosen` is true if a value could determine the scheme.
+/// Whether a URL that contains values may be used. `chosen` is true if a value could determine the
+/// scheme.
 pub(super) fn is_allowed(url: &str, chosen: bool, image: bool) -> bool {
     let url = normalize(url).to_ascii_lowercase();
     if is_link(&url) || (image && IMAGE_PREFIXES.iter().any(|p| url.starts_with(p))) {
@@ -33,7 +34,8 @@ pub(super) fn is_allowed(url: &str, chosen: bool, image: bool) -> bool {
     !chosen && split_scheme(&url).is_none_or(|(s, _)| !SCRIPT_SCHEMES.contains(&s.as_str()))
 }
 
-/// Percent-encodes the characters that cannot appear in a URL, and keeps its structure and existing escapes.
+/// Percent-encodes the characters that cannot appear in a URL, and keeps its structure and existing
+/// escapes.
 pub fn normalize(url: &str) -> String {
     let is_phone = split_scheme(url).is_some_and(|(scheme, _)| scheme == "tel");
     // Browsers ignore tabs and line breaks in URLs, and RFC 3966 allows no spaces in phone numbers.
@@ -41,7 +43,8 @@ pub fn normalize(url: &str) -> String {
     escape(&url.trim().replace(ignored, ""), "!#$%&'()*+,/:;=?@[]^")
 }
 
-/// Encodes a value for its place in a URL. `before` is the URL so far, and `after` the author's text that follows.
+/// Encodes a value for its place in a URL. `before` is the URL so far, and `after` the author's
+/// text that follows.
 pub(super) fn encode(before: &str, value: &str, after: &str) -> String {
     if before.trim().is_empty() {
         return normalize(value);

@@ -18,13 +18,15 @@ pub(crate) struct Local {
 }
 
 impl Local {
-    /// The time zone that the expression gives; `None` if there is none, or its value is missing or not a time zone.
+    /// The time zone that the expression gives; `None` if there is none, or its value is missing or
+    /// not a time zone.
     pub(crate) fn zone(&self, base: &Base, scope: &Scope<'_>) -> Option<TimeZone> {
         let name = self.zone.as_ref()?.eval(base, scope).ok()?.to_text();
         zone_or_offset(&name).ok()
     }
 
-    /// The instant of a local time, moved forward by whole days until it is on one of the weekdays and later than `after`.
+    /// The instant of a local time, moved forward by whole days until it is on one of the weekdays
+    /// and later than `after`.
     pub(super) fn on_weekday(
         &self,
         mut local: DateTime,

@@ -3,7 +3,8 @@
 use super::LONGEST;
 use crate::data::time::Span;
 
-/// Reads an exact span: whole numbers with `s`, `m`, `h`, `d`, `w`, from large to small: `90s`, `1d12h`.
+/// Reads an exact span: whole numbers with `s`, `m`, `h`, `d`, `w`, from large to small: `90s`,
+/// `1d12h`.
 ///
 /// # Errors
 /// The duration is invalid, or longer than [`LONGEST`].
@@ -50,7 +51,8 @@ pub fn exact(text: &str) -> Result<Span, String> {
     Ok(Span::from_seconds(sign * total))
 }
 
-/// Parses a duration in an expression. Accepts journey syntax as well as CEL's, such as `1.5s`, `100ms` or `1h30m`.
+/// Parses a duration in an expression. Accepts journey syntax as well as CEL's, such as `1.5s`,
+/// `100ms` or `1h30m`.
 ///
 /// # Errors
 /// The duration is invalid, more precise than a microsecond, or longer than [`LONGEST`].

@@ -1,13 +1,13 @@
 //! Compares the groups of a split by an amount per customer, such as revenue.
 //!
-//! The intervals use the same confidence sequence as goal rates, with the sample variance in place of the true one.
-//! They therefore hold only approximately, and are too narrow if rare large amounts have not appeared in the sample
-//! yet.
+//! The intervals use the same confidence sequence as goal rates, with the sample variance in place
+//! of the true one. They therefore hold only approximately, and are too narrow if rare large
+//! amounts have not appeared in the sample yet.
 
 use super::{ALPHA, Difference, MIN_CUSTOMERS, radius};
 
-/// The variance of the mixing distribution, relative to the variance per customer. It roughly matches the tuning for a
-/// goal with a 10% success rate.
+/// The variance of the mixing distribution, relative to the variance per customer. It roughly
+/// matches the tuning for a goal with a 10% success rate.
 const RELATIVE_MIXTURE_VARIANCE: f64 = 0.004;
 
 /// The amounts of one group's customers.
@@ -48,8 +48,9 @@ impl Sample {
         (self.customers > 1).then(|| self.squares / (self.customers - 1) as f64)
     }
 
-    /// This group's mean minus the baseline's. The interval is widened for the split's number of `comparisons`
-    /// (Bonferroni correction). Returns `None` while there is no variance to base it on.
+    /// This group's mean minus the baseline's. The interval is widened for the split's number of
+    /// `comparisons` (Bonferroni correction). Returns `None` while there is no variance to base it
+    /// on.
     pub fn difference(&self, baseline: &Sample, comparisons: usize) -> Option<Difference> {
         let own = self.variance()?;
         let base = baseline.variance()?;

@@ -1,4 +1,5 @@
-//! Reads single fields of a signal's data. A field's name has dots between its levels, and a key may contain dots too.
+//! Reads single fields of a signal's data. A field's name has dots between its levels, and a key
+//! may contain dots too.
 
 use crate::data::value::Value;
 use serde::de::{
@@ -7,8 +8,8 @@ use serde::de::{
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
 
-/// The data field that a variable reads, such as `item.sku` for `event.item.sku` or `signal.data.item.sku`. Returns
-/// `None` for any other expression.
+/// The data field that a variable reads, such as `item.sku` for `event.item.sku` or
+/// `signal.data.item.sku`. Returns `None` for any other expression.
 pub fn field_of(source: &str) -> Option<&str> {
     let is_name = |name: &str| {
         name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
@@ -30,7 +31,8 @@ pub(super) fn find<'a>(data: &'a BTreeMap<String, Value>, field: &str) -> Option
     })
 }
 
-/// Writes each field of a JSON object to its index in `texts`, and skips the rest without allocating.
+/// Writes each field of a JSON object to its index in `texts`, and skips the rest without
+/// allocating.
 pub(super) fn read(
     fields: &[(usize, String)],
     json: &[u8],
@@ -118,7 +120,8 @@ impl<'de> Visitor<'de> for Level<'_> {
 }
 
 impl Level<'_> {
-    /// Clears the field, because the last of two duplicate keys wins even if it has no usable value.
+    /// Clears the field, because the last of two duplicate keys wins even if it has no usable
+    /// value.
     fn visit_nothing(mut self) {
         self.write(&"");
     }

@@ -1,13 +1,14 @@
 //! Makes the counts by transition the same on every replica.
 //!
-//! Earlier releases did not keep these counts, so each replica started them at whichever checkpoint it was upgraded from.
-//! Moves decided at feature level 8 are therefore also counted separately, as *agreed*. For the moves before them, all
-//! replicas adopt the counts of one owner, once.
+//! Earlier releases did not keep these counts, so each replica started them at whichever checkpoint
+//! it was upgraded from. Moves decided at feature level 8 are therefore also counted separately, as
+//! *agreed*. For the moves before them, all replicas adopt the counts of one owner, once.
 
 use super::{Distribution, JourneyTally, Tally};
 
 impl<D: Distribution> Tally<D> {
-    /// The counts of one version on which replicas may still differ, to be passed to [`Tally::settle`] on all of them.
+    /// The counts of one version on which replicas may still differ, to be passed to
+    /// [`Tally::settle`] on all of them.
     pub fn next_unsettled(&self) -> Option<Tally<D>> {
         let (key, counts) = self.0.iter().find(|(_, counts)| {
             let agreed = counts.agreed_ways.values().flat_map(|ways| ways.values());
@@ -22,8 +23,8 @@ impl<D: Distribution> Tally<D> {
         Some(Tally([(key.clone(), moves)].into()))
     }
 
-    /// Replaces this replica's counts of the moves before feature level 8 with the shard owner's. Only the first call
-    /// for a version has an effect.
+    /// Replaces this replica's counts of the moves before feature level 8 with the shard owner's.
+    /// Only the first call for a version has an effect.
     pub fn settle(&mut self, owner: &Tally<D>) {
         for (key, theirs) in &owner.0 {
             let Some(ours) = self.0.get_mut(key).filter(|ours| !ours.ways_settled) else {

@@ -1,5 +1,5 @@
-//! Counts the entries that a deactivated journey queues or refuses. They belong to no version, so they are stored under
-//! version 0.
+//! Counts the entries that a deactivated journey queues or refuses. They belong to no version, so
+//! they are stored under version 0.
 
 use super::{Distribution, Tally};
 use std::collections::BTreeSet;

@@ -1,7 +1,8 @@
-//! Counts each journey's entries, exits and emails by UTC hour, from which days in any time zone are added up.
+//! Counts each journey's entries, exits and emails by UTC hour, from which days in any time zone
+//! are added up.
 //!
-//! The counts record what happened, in all versions together. Migrations, holds, merges, erasures and retention therefore
-//! never lower them. Imported history counts at its own times.
+//! The counts record what happened, in all versions together. Migrations, holds, merges, erasures
+//! and retention therefore never lower them. Imported history counts at its own times.
 
 use super::messages::action_numbered;
 use super::{Engagement, Standing};
@@ -15,8 +16,8 @@ use std::collections::BTreeMap;
 
 /// An hour in microseconds.
 pub const HOUR: i64 = 3_600_000_000;
-/// How long counts are kept: enough to compare two 90-day periods, plus a margin. Replicas must agree on it, so it must
-/// not change.
+/// How long counts are kept: enough to compare two 90-day periods, plus a margin. Replicas must
+/// agree on it, so it must not change.
 pub const KEPT_HOURS: i64 = 183 * 24;
 
 /// The counts of one journey in one hour.
@@ -85,8 +86,9 @@ impl Occurrence {
         }
     }
 
-    /// Extracts the entries, exits and messages from one execution's events. `before` is its previous state. Exits use
-    /// event time if `by_event_time` is set (from feature level 10), and otherwise processing time.
+    /// Extracts the entries, exits and messages from one execution's events. `before` is its
+    /// previous state. Exits use event time if `by_event_time` is set (from feature level 10), and
+    /// otherwise processing time.
     pub fn among(
         before: Option<&Execution>,
         events: &[Event],
@@ -96,7 +98,8 @@ impl Occurrence {
         let occurrences = events.iter().filter_map(|event| {
             standing = Standing::after(standing, event);
             let (at, kind) = match &event.what {
-                // Use the same times as the execution filters `started` and `ended`, so that counts and searches agree.
+                // Use the same times as the execution filters `started` and `ended`, so that counts
+                // and searches agree.
                 EventKind::Started { .. } => (event.occurred, Kind::Entered),
                 EventKind::Ended { outcome, .. } => {
                     let converted = outcome.as_deref() == Some(CONVERTED);
@@ -129,7 +132,8 @@ impl Occurrence {
 }
 
 impl Hourly {
-    /// Counts the occurrences of a decision that was made at `now`, and drops their journeys' expired hours.
+    /// Counts the occurrences of a decision that was made at `now`, and drops their journeys'
+    /// expired hours.
     pub fn add(&mut self, workspace: &str, now: Time, occurrences: Vec<Occurrence>) {
         let oldest = now.0.div_euclid(HOUR) - KEPT_HOURS;
         for Occurrence { journey, at, kind } in occurrences {

@@ -27,8 +27,8 @@ pub struct MessageTally {
     /// Messages that failed permanently, minus those retried on the same shard. Reports should use
     /// [`Self::still_failed`].
     pub failed: u64,
-    /// Retries in executions that a merge has moved. They are not subtracted from `failed`, because another shard may
-    /// have counted the failure.
+    /// Retries in executions that a merge has moved. They are not subtracted from `failed`, because
+    /// another shard may have counted the failure.
     pub retried_after_merge: u64,
     /// Emails in `skipped` for which no relay was configured.
     pub skipped_no_relay: u64,
@@ -58,8 +58,8 @@ impl MessageTally {
         self.complained += other.complained;
     }
 
-    /// Messages that failed permanently and have not been retried since. Correct only after merging the counts of all
-    /// shards.
+    /// Messages that failed permanently and have not been retried since. Correct only after merging
+    /// the counts of all shards.
     pub fn still_failed(&self) -> u64 {
         self.failed.saturating_sub(self.retried_after_merge)
     }
@@ -91,7 +91,8 @@ pub struct Engagement {
     pub version: u32,
     /// The place of the `email` action in the journey.
     pub place: String,
-    /// Whether this is the first open. A click counts as an open, because many readers block the tracking image.
+    /// Whether this is the first open. A click counts as an open, because many readers block the
+    /// tracking image.
     pub opened: bool,
     /// Whether this is the first click.
     pub clicked: bool,
@@ -104,7 +105,8 @@ pub struct Engagement {
 }
 
 impl Engagement {
-    /// Whether a signal is the open that a click implies, for an email that is already known to have been opened.
+    /// Whether a signal is the open that a click implies, for an email that is already known to
+    /// have been opened.
     pub(crate) fn is_redundant(catalog: &dyn Catalog, known: &Activity, signal: &Signal) -> bool {
         let is_first = |known: &Activity| Engagement::of(catalog, known, signal).is_some();
         signal.kind == "email.opened"
@@ -113,8 +115,9 @@ impl Engagement {
             && !is_first(known)
     }
 
-    /// The engagement that a tracking link or a provider reports, and the change that keeps it from being counted again.
-    /// Returns `None` for other signals, and if `known` shows that it has been counted.
+    /// The engagement that a tracking link or a provider reports, and the change that keeps it from
+    /// being counted again. Returns `None` for other signals, and if `known` shows that it has been
+    /// counted.
     pub fn of(
         catalog: &dyn Catalog,
         known: &Activity,
@@ -168,10 +171,11 @@ impl Engagement {
 }
 
 impl<D: Distribution> Tally<D> {
-    /// Counts the messages that these events complete or retry. `before` is the execution's previous state.
+    /// Counts the messages that these events complete or retry. `before` is the execution's
+    /// previous state.
     ///
-    /// Set `across_merges` only if every replica supports [`MessageTally::retried_after_merge`]. Set `manual_skips` if
-    /// the events come from a command at feature level 10 or above.
+    /// Set `across_merges` only if every replica supports [`MessageTally::retried_after_merge`].
+    /// Set `manual_skips` if the events come from a command at feature level 10 or above.
     pub fn count_messages(
         &mut self,
         workspace: &str,
@@ -231,7 +235,8 @@ impl<D: Distribution> Tally<D> {
     }
 }
 
-/// Whether a command's events skip an action. Skipping a pending action first marks it as failed, which is not a real failure.
+/// Whether a command's events skip an action. Skipping a pending action first marks it as failed,
+/// which is not a real failure.
 pub fn skips_action(events: &[Event], number: u64) -> bool {
     events
         .iter()

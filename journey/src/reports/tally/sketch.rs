@@ -1,7 +1,8 @@
 //! A mergeable summary of durations, in log-linear buckets with 256 per power of two.
 //!
-//! DDSketch's buckets need a logarithm, whose last bit can differ between machines, but replicas must agree exactly.
-//! These buckets need only shifts. A quantile is within [`ACCURACY`] of the true value.
+//! DDSketch's buckets need a logarithm, whose last bit can differ between machines, but replicas
+//! must agree exactly. These buckets need only shifts. A quantile is within [`ACCURACY`] of the
+//! true value.
 
 use super::Distribution;
 use std::collections::BTreeMap;
@@ -18,8 +19,8 @@ pub struct Sketch {
     pub buckets: BTreeMap<i32, u64>,
 }
 
-/// The bucket of a duration. Values up to 511 µs each have their own, and larger ones are grouped by their exponent and
-/// leading nine bits.
+/// The bucket of a duration. Values up to 511 µs each have their own, and larger ones are grouped
+/// by their exponent and leading nine bits.
 fn bucket(micros: u64) -> i32 {
     let exponent = micros.checked_ilog2().unwrap_or(0).saturating_sub(8);
     ((exponent << 8) as i32) + (micros >> exponent) as i32
@@ -54,7 +55,8 @@ impl Distribution for Sketch {
 }
 
 impl Sketch {
-    /// The bucket that a duration is counted in. Durations of zero or less have bucket 0, which no other duration has.
+    /// The bucket that a duration is counted in. Durations of zero or less have bucket 0, which no
+    /// other duration has.
     pub fn bucket(micros: i64) -> i32 {
         bucket(micros.max(0).unsigned_abs())
     }

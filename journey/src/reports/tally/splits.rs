@@ -1,4 +1,5 @@
-//! Counts the customers and goals of each group of a split, under the version that assigned the group.
+//! Counts the customers and goals of each group of a split, under the version that assigned the
+//! group.
 
 use super::{Distribution, Tally};
 use crate::customers::customer::Customer;
@@ -23,7 +24,8 @@ pub struct GroupTally {
     pub customers: u64,
     /// Customers who reached the goal in time.
     pub goals: u64,
-    /// How many of `customers` had a goal stored with their assignment, as all do from feature level 9.
+    /// How many of `customers` had a goal stored with their assignment, as all do from feature
+    /// level 9.
     pub targeted: u64,
 }
 
@@ -73,8 +75,8 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Counts the splits in which two merged customers were in different groups, given the surviving record before and
-    /// after the merge.
+    /// Counts the splits in which two merged customers were in different groups, given the
+    /// surviving record before and after the merge.
     pub fn count_merge(&mut self, workspace: &str, before: &Customer, after: &Customer) {
         for ((journey, split), merged) in &after.assignments {
             let known = before.assignment(journey, split);

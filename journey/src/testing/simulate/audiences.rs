@@ -59,7 +59,8 @@ impl Simulation<'_> {
         self.journeys.records_everything = true;
     }
 
-    /// Moves the clock without processing anything, as during an outage. The next input finds everything overdue.
+    /// Moves the clock without processing anything, as during an outage. The next input finds
+    /// everything overdue.
     pub fn skip_to(&mut self, to: Time) {
         self.tick(to);
     }

@@ -23,7 +23,8 @@ pub(super) struct Journeys {
     /// Increases with each published version or saved audience, like the log position of a server's
     /// catalog.
     position: u64,
-    /// The position and time at which each journey's live version was published, unless it was there from the start.
+    /// The position and time at which each journey's live version was published, unless it was
+    /// there from the start.
     published: BTreeMap<String, (u64, Time)>,
 }
 

@@ -38,7 +38,8 @@ pub struct Message {
 pub(super) struct Outbox {
     policy: ContactPolicy,
     messages: Vec<Message>,
-    /// The channel and time of the messages that count towards caps, by the key of the record that sent them.
+    /// The channel and time of the messages that count towards caps, by the key of the record that
+    /// sent them.
     sent: BTreeMap<Identifier, Vec<(String, Time)>>,
     /// Awaited messages that were sent, and stay pending until the caller gives their result.
     unanswered: BTreeSet<(Key, u64)>,
@@ -78,7 +79,8 @@ enum Delivery {
 }
 
 impl Simulation<'_> {
-    /// From now on, emails and the actions for the policy's channels pass the checks that a server makes before sending.
+    /// From now on, emails and the actions for the policy's channels pass the checks that a server
+    /// makes before sending.
     pub fn use_outbox(&mut self, policy: ContactPolicy) {
         self.outbox.get_or_insert_default().policy = policy;
     }

@@ -56,7 +56,8 @@ impl Key {
 /// The result of processing a signal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SignalOutcome {
-    /// Whether the source and ID were seen before. If so, nothing happened, and `parts` is the original result.
+    /// Whether the source and ID were seen before. If so, nothing happened, and `parts` is the
+    /// original result.
     pub duplicate: bool,
     /// One part for each execution concerned. Empty means `no_match`.
     pub parts: Vec<PartOutcome>,
@@ -70,7 +71,8 @@ pub struct PartOutcome {
     /// The run number; 0 if no execution started.
     pub run: u32,
     pub fate: Fate,
-    /// Whether the execution only reacted to a change in its customer, without receiving the signal.
+    /// Whether the execution only reacted to a change in its customer, without receiving the
+    /// signal.
     pub woken: bool,
 }
 

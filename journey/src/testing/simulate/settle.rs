@@ -18,7 +18,8 @@ use std::sync::Arc;
 const FAILURES_AT_ONCE: usize = 100;
 
 impl Simulation<'_> {
-    /// Stores the changes that `input` has caused. `cause` is the signal that the executions themselves received, if any.
+    /// Stores the changes that `input` has caused. `cause` is the signal that the executions
+    /// themselves received, if any.
     pub(super) fn commit(
         &mut self,
         changes: Changes,
@@ -129,7 +130,8 @@ impl Simulation<'_> {
                 attempt: 1,
                 result: &result,
             };
-            // Ignore a refusal: an action from imported history is already settled, and its execution may have ended.
+            // Ignore a refusal: an action from imported history is already settled, and its
+            // execution may have ended.
             let _ = self.turn(&customer, input, Moment::now(self.now()));
         }
     }

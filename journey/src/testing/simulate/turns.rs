@@ -1,4 +1,5 @@
-//! Runs a customer's [turn](crate::customers::turn) in a simulation, where all the data that it needs is in memory.
+//! Runs a customer's [turn](crate::customers::turn) in a simulation, where all the data that it
+//! needs is in memory.
 
 use super::{Notice, PartOutcome, SignalOutcome, Simulation};
 use crate::customers::plan::Catalog;

@@ -17,8 +17,9 @@ use std::sync::Arc;
 pub(super) type Timelines = BTreeMap<Key, Vec<(Option<Signal>, Vec<Event>)>>;
 
 impl Simulation<'_> {
-    /// Keeps every decision and signal from now on. They are needed to migrate to a version that uses earlier signals, to
-    /// fill an audience that is saved later, and to count activity for `idle` in history that is imported later.
+    /// Keeps every decision and signal from now on. They are needed to migrate to a version that
+    /// uses earlier signals, to fill an audience that is saved later, and to count activity for
+    /// `idle` in history that is imported later.
     pub fn keep_timelines(&mut self) {
         self.timelines.get_or_insert_default();
     }

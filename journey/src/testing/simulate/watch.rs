@@ -14,7 +14,8 @@ pub struct Happened<'a> {
     /// The execution before the event; `None` before a start.
     pub before: Option<&'a Execution>,
     pub event: &'a Event,
-    /// The input that caused the event. For a change to the customer, this is the signal that made the change.
+    /// The input that caused the event. For a change to the customer, this is the signal that made
+    /// the change.
     pub input: &'a Input<'a>,
 }
 
@@ -24,5 +25,6 @@ pub type Watcher<'w> = Box<dyn FnMut(Happened<'_>) + 'w>;
 /// Returns a reason if the simulation must stop.
 pub type Stop<'w> = Box<dyn Fn() -> Option<String> + 'w>;
 
-/// Says whether an action would fail, given its customer and execution after the decision that created it.
+/// Says whether an action would fail, given its customer and execution after the decision that
+/// created it.
 pub type ActionCheck<'w> = Rc<dyn Fn(&Recorded, &Customer, &Execution) -> Result<(), String> + 'w>;

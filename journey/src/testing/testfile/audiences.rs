@@ -16,11 +16,13 @@ use std::sync::Arc;
 pub(super) enum Supply<'a> {
     /// A loader for other files, and the audiences that every test uses.
     Files(Load<'a>, &'a [Arc<Audience>]),
-    /// A workspace's audiences. Only those that the journey or the tests name are used, and they replace audience files.
+    /// A workspace's audiences. Only those that the journey or the tests name are used, and they
+    /// replace audience files.
     Workspace(&'a [Arc<Audience>]),
 }
 
-/// The audiences of a file's tests. A definition in the file replaces a supplied one of the same name.
+/// The audiences of a file's tests. A definition in the file replaces a supplied one of the same
+/// name.
 pub(super) fn collect<'a>(
     (file, text): (&'a File, &str),
     versions: impl Iterator<Item = &'a Arc<Compiled>>,

@@ -135,7 +135,8 @@ impl TestRun<'_> {
         })
     }
 
-    /// Compares the expected variables, facts and kept values with the execution's, and describes each difference.
+    /// Compares the expected variables, facts and kept values with the execution's, and describes
+    /// each difference.
     fn values(&self, expect: &Expect, state: Option<&Execution>) -> Result<Vec<String>, String> {
         let mut wrong = Vec::new();
         let mut compare = |what: &str,
@@ -183,8 +184,8 @@ impl TestRun<'_> {
     }
 }
 
-/// Reports missing and unexpected incidents. An incident from an earlier step satisfies an expectation, but is reported as
-/// unexpected only once.
+/// Reports missing and unexpected incidents. An incident from an earlier step satisfies an
+/// expectation, but is reported as unexpected only once.
 fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<String> {
     let Some(part) = &expect.incident else {
         return did.incidents.iter().map(|text| unexpected(text)).collect();

@@ -38,7 +38,8 @@ pub struct NextSignal {
     pub to: Vec<String>,
     /// Example data that satisfies the conditions on the signal, as far as that can be inferred.
     pub data: BTreeMap<String, Value>,
-    /// Example attributes that satisfy the conditions on the customer, as far as that can be inferred.
+    /// Example attributes that satisfy the conditions on the customer, as far as that can be
+    /// inferred.
     pub attributes: BTreeMap<String, Value>,
     /// Whether the signal triggers an entry rule.
     pub starts: bool,
@@ -61,7 +62,8 @@ impl Signals {
         (&mut self.0[at], known.is_none())
     }
 
-    /// The suggested signal of this type. Its example values come from the first conditions given for it.
+    /// The suggested signal of this type. Its example values come from the first conditions given
+    /// for it.
     fn of(&mut self, kind: &str, conditions: Conditions<'_>) -> &mut NextSignal {
         let (signal, new) = self.named(kind);
         let conditions = conditions.into_iter().flatten().filter(|_| new);
@@ -223,7 +225,8 @@ impl TestRun<'_> {
             for waiting in &way.waits_for {
                 match waiting {
                     Waiting::Signal { kind, where_, .. } => {
-                        // An entry of `all` or `sequence` can have its own condition, which is part of `where_`.
+                        // An entry of `all` or `sequence` can have its own condition, which is part
+                        // of `where_`.
                         let is_own = |filter: &&Option<Expression>| {
                             filter
                                 .as_ref()

@@ -175,8 +175,8 @@ fn weight(event: &Event) -> usize {
     }
 }
 
-/// Runs every test in a file and passes each step to `show`. `stop` is checked before each timer fires. Either callback can
-/// end the test with a message.
+/// Runs every test in a file and passes each step to `show`. `stop` is checked before each timer
+/// fires. Either callback can end the test with a message.
 ///
 /// Each action must pass `check`. One that does not fails, and so does its step.
 pub fn try_out_checked<S>(
@@ -259,7 +259,8 @@ fn full(noted: &Rc<RefCell<Noted>>) -> Option<String> {
 }
 
 impl TestRun<'_> {
-    /// Runs a step. Returns the result of `show`, and the expectations that would match what happened.
+    /// Runs a step. Returns the result of `show`, and the expectations that would match what
+    /// happened.
     fn try_step<S>(
         &mut self,
         step: &Spanned<super::Step>,

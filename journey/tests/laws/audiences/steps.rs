@@ -75,7 +75,8 @@ pub fn generate(random: &mut Random) -> Vec<Step> {
     steps
 }
 
-/// The same steps, with neighbouring signals in another order, some signals repeated later, and sweeps at random moments.
+/// The same steps, with neighbouring signals in another order, some signals repeated later, and
+/// sweeps at random moments.
 pub fn disorder(steps: &[Step], random: &mut Random) -> Vec<Step> {
     let is_plain = |step: &Step| matches!(step, Step::Send(sent) if sent.links.is_none());
     let mut shuffled: Vec<Step> = Vec::new();

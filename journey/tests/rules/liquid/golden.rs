@@ -1,4 +1,5 @@
-//! Runs the Golden Liquid suite, which is not part of this repository. See `docs/reference/liquid.md`.
+//! Runs the Golden Liquid suite, which is not part of this repository. See
+//! `docs/reference/liquid.md`.
 
 #[allow(clippy::disallowed_methods)] // The test prints; the rules do not.
 #[path = "../../../../chaos-tests/src/skip.rs"]

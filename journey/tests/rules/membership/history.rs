@@ -25,7 +25,8 @@ fn two_incomplete_counts_admit_nobody() {
     world.step("2h", "wait");
     merge(&mut world);
     world.step("1d", "wait");
-    // Two orders are visible, and the condition would also hold for very many, but the customer has three.
+    // Two orders are visible, and the condition would also hold for very many, but the customer has
+    // three.
     let when = "count(shop.order, 10d) > 5 || count(shop.order, 20d) < 3";
     put(&mut world, when);
     assert!(matches!(verdict(&world), Verdict::Unknown(_)));

@@ -1,4 +1,5 @@
-//! The tokens of service accounts. Whoever manages a token must have all of its account's permissions.
+//! The tokens of service accounts. Whoever manages a token must have all of its account's
+//! permissions.
 
 use super::{line, names, permissions, place, refused};
 use crate::limits;
@@ -113,7 +114,8 @@ fn issue(
     })
 }
 
-/// Checks that a scope names only what the account has, since anything else would silently have no effect.
+/// Checks that a scope names only what the account has, since anything else would silently have no
+/// effect.
 fn check_scope(
     state: &AccessState,
     account: &Principal,

@@ -1,5 +1,5 @@
-//! Translates between the names of people and service accounts and the IDs in audit rows. A deleted one keeps its name until
-//! its rows have expired.
+//! Translates between the names of people and service accounts and the IDs in audit rows. A deleted
+//! one keeps its name until its rows have expired.
 
 use sojourn_engine::access::{AccessState, EVERYWHERE};
 use sojourn_engine::audit::{USER, query};
@@ -18,7 +18,8 @@ use std::time::Duration;
 use tonic::Status;
 
 const FORGET_EVERY: Duration = Duration::from_secs(3_600);
-/// How long a name outlasts the row of its deletion, in microseconds. Shards delete their rows at other times.
+/// How long a name outlasts the row of its deletion, in microseconds. Shards delete their rows at
+/// other times.
 const GRACE: i64 = 7 * 86_400_000_000;
 
 /// A current or deleted principal.
@@ -125,8 +126,9 @@ pub(super) async fn forget_expired(api: Arc<ApiContext>) {
     }
 }
 
-/// The time before which deleted principals have no rows left, if any was deleted before it. Rows are deleted only from the
-/// start of a chain, and a deletion has a row in the catalog's, so this holds even if `audit.keep_days` has changed.
+/// The time before which deleted principals have no rows left, if any was deleted before it. Rows
+/// are deleted only from the start of a chain, and a deletion has a row in the catalog's, so this
+/// holds even if `audit.keep_days` has changed.
 async fn expired_before(api: &ApiContext) -> Option<i64> {
     let first_deletion = api.catalog.access().former().first()?.deleted_at;
     let history = api.catalog.history().clone();

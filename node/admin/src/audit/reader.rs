@@ -35,7 +35,8 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Validates a query, and replaces the names and identifiers in its filter with the IDs and pseudonyms that rows have.
+    /// Validates a query, and replaces the names and identifiers in its filter with the IDs and
+    /// pseudonyms that rows have.
     pub fn new(
         api: &Arc<ApiContext>,
         place: &str,
@@ -139,7 +140,8 @@ impl Reader {
         let rank = |chain: u32, at: &AuditPosition| {
             [at.at.into(), chain.into(), at.number.into()].map(|part: i128| sign * part)
         };
-        // A chain that stopped early may have more rows from there on, so nothing beyond that point can be returned yet.
+        // A chain that stopped early may have more rows from there on, so nothing beyond that point
+        // can be returned yet.
         let horizon = reads
             .iter()
             .filter(|(_, read)| read.more)
@@ -172,7 +174,8 @@ impl Reader {
             if let Some(reached) = reached.or(read.scanned) {
                 self.cursor.chains.insert(chain, reached);
             } else if !self.oldest_first {
-                // The chain is exhausted, and later pages must not show rows that are newer than this one.
+                // The chain is exhausted, and later pages must not show rows that are newer than
+                // this one.
                 self.cursor.chains.insert(chain, AuditPosition::default());
             }
         }

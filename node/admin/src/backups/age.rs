@@ -13,7 +13,8 @@ use std::io::Read as _;
 const VERSION_LINE: &[u8] = b"age-encryption.org/v1\n";
 /// The start of a header's last line.
 const HEADER_END: &[u8] = b"\n--- ";
-/// A longer header is taken to be damaged. `age` has no limit of its own, and parses a header in quadratic time.
+/// A longer header is taken to be damaged. `age` has no limit of its own, and parses a header in
+/// quadratic time.
 const HEADER_BYTES: usize = 16 << 10;
 
 /// A public key, written as `age1…`.

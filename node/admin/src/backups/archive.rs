@@ -1,4 +1,5 @@
-//! The directory or bucket that holds backups, one subdirectory each. Unrelated files are never read or deleted.
+//! The directory or bucket that holds backups, one subdirectory each. Unrelated files are never
+//! read or deleted.
 
 use super::BackupError;
 use super::age::{self, Recipient};
@@ -112,9 +113,9 @@ impl Archive {
         Ok(None)
     }
 
-    /// Makes a node encrypt what it adds between backups for the key of the newest backup, which the node need not have.
-    /// If that backup is unencrypted, the node's own key applies only to its scheduled location.
-    /// Returns that backup's public key.
+    /// Makes a node encrypt what it adds between backups for the key of the newest backup, which
+    /// the node need not have. If that backup is unencrypted, the node's own key applies only to
+    /// its scheduled location. Returns that backup's public key.
     pub(super) async fn adopt_key(
         &mut self,
         is_scheduled: bool,
@@ -336,9 +337,10 @@ impl Archive {
         Ok(())
     }
 
-    /// Deletes the cluster's backups that are older than the retention of `newest`, and then the objects of that age that no
-    /// backup needs. A backup must also be older than its own `promised_days`. Nothing is deleted while a
-    /// manifest cannot be read, because the objects that it needs are unknown.
+    /// Deletes the cluster's backups that are older than the retention of `newest`, and then the
+    /// objects of that age that no backup needs. A backup must also be older than its own
+    /// `promised_days`. Nothing is deleted while a manifest cannot be read, because the objects
+    /// that it needs are unknown.
     pub async fn prune(
         &self,
         newest: &Manifest,

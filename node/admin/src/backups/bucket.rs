@@ -1,7 +1,8 @@
 //! Connects to S3-compatible storage with credentials from exactly one source.
 //!
-//! Left to itself, the library tries each source in turn and ends at the machine's metadata service. It therefore sees only
-//! the variables of the configured source, and only once they are complete.
+//! Left to itself, the library tries each source in turn and ends at the machine's metadata
+//! service. It therefore sees only the variables of the configured source, and only once they are
+//! complete.
 
 use super::BackupError;
 use object_store::ClientConfigKey;
@@ -55,7 +56,8 @@ fn missing(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
     (!is_complete).then_some(needs)
 }
 
-/// Opens a bucket. Temporary credentials are fetched with the first request, and renewed before they expire.
+/// Opens a bucket. Temporary credentials are fetched with the first request, and renewed before
+/// they expire.
 pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> {
     // reqwest's TLS needs a provider, which a node has installed already.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
@@ -67,7 +69,8 @@ pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> 
     let builder = builder
         // This affects only an endpoint that starts with http://.
         .with_allow_http(true)
-        // Not every S3-compatible store has bulk deletion, and objects are deleted one at a time anyway.
+        // Not every S3-compatible store has bulk deletion, and objects are deleted one at a time
+        // anyway.
         .with_disable_bulk_delete(true)
         // Long enough for one object on a slow connection.
         .with_config(Key::Client(ClientConfigKey::Timeout), "240s");

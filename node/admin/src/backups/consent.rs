@@ -1,8 +1,8 @@
-//! The consent log, which keeps changes of consent and of the suppression list beside the backups. See
-//! docs/decisions/0022-consent-log.md.
+//! The consent log, which keeps changes of consent and of the suppression list beside the backups.
+//! See docs/decisions/0022-consent-log.md.
 //!
-//! The `recorder` runs one `writer` per location, which copies the changes of each `replica` to the log's `files`.
-//! A restore uses [`read`]. The writer also keeps the catalog's `stops` up to date.
+//! The `recorder` runs one `writer` per location, which copies the changes of each `replica` to the
+//! log's `files`. A restore uses [`read`]. The writer also keeps the catalog's `stops` up to date.
 
 pub(super) mod files;
 pub mod read;

@@ -1,4 +1,5 @@
-//! Keeps erasures beside the backups, as `erasures/ID`, so that a restore omits erased customers whichever backup it uses.
+//! Keeps erasures beside the backups, as `erasures/ID`, so that a restore omits erased customers
+//! whichever backup it uses.
 
 use super::BackupError::{self, Damaged};
 use super::READS_AT_ONCE;
@@ -17,15 +18,17 @@ use sojourn_proto::stored::{self, Erasure};
 use std::collections::BTreeSet;
 
 const FOLDER: &str = "erasures";
-/// A backup's shards may predate an erasure that was settled up to this many microseconds before the backup's time.
+/// A backup's shards may predate an erasure that was settled up to this many microseconds before
+/// the backup's time.
 const SETTLED_MARGIN: i64 = 24 * 3_600 * 1_000_000;
 
 fn name_of(erasure: &Erasure) -> String {
     format!("{FOLDER}/{}", erasure.id)
 }
 
-/// Writes erasures from a node. Any client can report a backup's location, so the node writes only to the scheduled
-/// location of its configuration, or to one that already has a backup of its cluster.
+/// Writes erasures from a node. Any client can report a backup's location, so the node writes only
+/// to the scheduled location of its configuration, or to one that already has a backup of its
+/// cluster.
 pub async fn record_at(
     place: &str,
     plan: &config::Backup,
@@ -56,8 +59,8 @@ pub async fn record_at(
     }
 }
 
-/// Encrypts a location's erasures for its new key. They outlive every backup, so they would otherwise stay unencrypted, or
-/// need the previous key forever.
+/// Encrypts a location's erasures for its new key. They outlive every backup, so they would
+/// otherwise stay unencrypted, or need the previous key forever.
 pub async fn encrypt_again(archive: &Archive) -> Result<(), BackupError> {
     let names = archive.files_in(FOLDER).await?.into_keys();
     let writes = futures::stream::iter(names).map(async |name| {
@@ -115,7 +118,8 @@ pub async fn read_newer(
     Ok(erasures)
 }
 
-/// Adds the erasures that a restored catalog lacks. Returns those whose customers may still be in shards of the time `at`.
+/// Adds the erasures that a restored catalog lacks. Returns those whose customers may still be in
+/// shards of the time `at`.
 pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Erasure> {
     let origin = origin_of(catalog);
     let CatalogParts { rest, erasures, .. } = catalog;
@@ -160,7 +164,8 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     due
 }
 
-/// Whether an erasure has fields that the original cluster stored after reaching [`Feature::ErasureMatching`].
+/// Whether an erasure has fields that the original cluster stored after reaching
+/// [`Feature::ErasureMatching`].
 fn needs_matching(erasure: &Erasure) -> bool {
     !erasure.terms.is_empty()
         || !erasure.emails.is_empty()
@@ -168,7 +173,8 @@ fn needs_matching(erasure: &Erasure) -> bool {
         || erasure.doubtful_events > 0
 }
 
-/// An erasure as the restored cluster continues it: the new node has yet to purge, and the old ones are out of reach.
+/// An erasure as the restored cluster continues it: the new node has yet to purge, and the old ones
+/// are out of reach.
 fn restart(erasure: Erasure) -> Erasure {
     if erasure.settled_at > 0 {
         return erasure;

@@ -1,4 +1,5 @@
-//! Key files, in the format of `age-keygen`: one secret key on each line, and comments that start with `#`.
+//! Key files, in the format of `age-keygen`: one secret key on each line, and comments that start
+//! with `#`.
 
 use super::BackupError;
 use super::age::{self, DecryptError, Identity, Recipient};
@@ -11,7 +12,8 @@ use std::path::Path;
 
 const FILE_BYTES: u64 = 64 << 10;
 
-/// The keys of a key file. The first encrypts, and all of them decrypt. The default is to have none.
+/// The keys of a key file. The first encrypts, and all of them decrypt. The default is to have
+/// none.
 #[derive(Clone, Default)]
 pub struct Keys {
     file: String,

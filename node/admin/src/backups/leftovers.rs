@@ -1,5 +1,6 @@
-//! The backups that a predecessor or a rehearsal has left behind. They hold this cluster's customers, but a cluster prunes only
-//! its own backups, because it cannot know whether it is a rehearsal itself. So nodes report them, and an operator deletes them.
+//! The backups that a predecessor or a rehearsal has left behind. They hold this cluster's
+//! customers, but a cluster prunes only its own backups, because it cannot know whether it is a
+//! rehearsal itself. So nodes report them, and an operator deletes them.
 
 use super::archive::{Archive, Location};
 use super::consent::files::{self, CONSENT, STOPS};
@@ -41,7 +42,8 @@ pub(crate) struct Leftovers {
     unreachable: Mutex<BTreeSet<String>>,
 }
 
-/// When a backup's retention ends. Earlier releases did not record one, and their backups get `default_days`.
+/// When a backup's retention ends. Earlier releases did not record one, and their backups get
+/// `default_days`.
 fn expiry(backup: &Manifest, default_days: u16) -> i64 {
     let days = Some(backup.keep_days).filter(|days| *days > 0).unwrap_or(default_days);
     backup.at.as_microsecond() + i64::from(days) * DAY
@@ -222,7 +224,8 @@ pub struct Deletion {
     pub kept: Vec<Manifest>,
 }
 
-/// Chooses a cluster's expired backups, or `all` of them. Fails if any manifest is damaged, as its files are then unknown.
+/// Chooses a cluster's expired backups, or `all` of them. Fails if any manifest is damaged, as its
+/// files are then unknown.
 pub async fn choose(
     archive: &Archive,
     cluster: &str,
@@ -246,8 +249,8 @@ pub async fn choose(
     Ok(Deletion { active_at, cluster, chosen, kept })
 }
 
-/// Deletes backups, but no record of erasures or consent. Each manifest goes after its files, so an interrupted deletion can
-/// be repeated.
+/// Deletes backups, but no record of erasures or consent. Each manifest goes after its files, so an
+/// interrupted deletion can be repeated.
 pub async fn delete(archive: &Archive, deletion: &Deletion) -> Result<(), BackupError> {
     let Deletion { cluster, chosen, kept, .. } = deletion;
     let mut unneeded = archive.list().await?.objects();

@@ -94,7 +94,8 @@ pub async fn make(
     }
     let mut attempts = 0;
     let (session, mut manifest) = loop {
-        // A random part in object names separates backups made in the same second. Simulations never run this.
+        // A random part in object names separates backups made in the same second. Simulations
+        // never run this.
         #[allow(clippy::disallowed_methods)]
         let session = rand::random();
         let attempt = Attempt {
@@ -163,7 +164,8 @@ pub async fn make(
 }
 
 enum Failure {
-    /// The history does not continue the previous backup's, because the cluster was reset to copies of its data directories.
+    /// The history does not continue the previous backup's, because the cluster was reset to copies
+    /// of its data directories.
     Diverged,
     Other(BackupError),
 }
@@ -214,7 +216,8 @@ impl Attempt<'_> {
         Ok((shard, mark))
     }
 
-    /// Marks all shards at the same point in their merges, so that no customer is lost or duplicated between two marks.
+    /// Marks all shards at the same point in their merges, so that no customer is lost or
+    /// duplicated between two marks.
     async fn mark_shards(&self, status: &v1::ClusterStatus) -> Result<Vec<Marked>, Failure> {
         let shards = 0..status.shards.len() as u32;
         let pauses = Feature::Linking.is_available_at(sojourn_sdk::feature_level(status));

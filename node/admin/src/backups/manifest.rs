@@ -1,5 +1,5 @@
-//! `ID/manifest.json`, which lists a backup's contents. It is written last, and a backup without it does not exist. Add
-//! fields but never change them.
+//! `ID/manifest.json`, which lists a backup's contents. It is written last, and a backup without it
+//! does not exist. Add fields but never change them.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,8 @@ pub struct Manifest {
     pub id: String,
     /// The ID of the cluster.
     pub cluster: String,
-    /// The source that the cluster was restored from, if any. This tells a rehearsal from the original.
+    /// The source that the cluster was restored from, if any. This tells a rehearsal from the
+    /// original.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_from: Option<String>,
     /// The backup contains everything acknowledged before this time.
@@ -30,7 +31,8 @@ pub struct Manifest {
     /// For how many days it was meant to be kept; 0 if an earlier release made it.
     #[serde(default)]
     pub keep_days: u16,
-    /// The public key for which its objects are encrypted. Their sizes and checksums are those of the encrypted files.
+    /// The public key for which its objects are encrypted. Their sizes and checksums are those of
+    /// the encrypted files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_for: Option<String>,
     pub catalog: Group,

@@ -1,6 +1,7 @@
-//! Backups. They are made through the public service ([`make`], `schedule`) and stored in a directory or bucket
-//! ([`archive`], [`manifest`]), optionally encrypted ([`keys`], [`age`]). A new cluster can be created from a backup
-//! ([`restore`]) or from surviving nodes' data directories ([`salvage`]). See docs/decisions/0008-backups.md.
+//! Backups. They are made through the public service ([`make`], `schedule`) and stored in a
+//! directory or bucket ([`archive`], [`manifest`]), optionally encrypted ([`keys`], [`age`]). A new
+//! cluster can be created from a backup ([`restore`]) or from surviving nodes' data directories
+//! ([`salvage`]). See docs/decisions/0008-backups.md.
 
 pub mod age;
 pub mod archive;

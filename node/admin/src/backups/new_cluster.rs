@@ -1,5 +1,6 @@
-//! Creates the data directory of a new single-node cluster from existing states. The cluster gets a new ID, so it never
-//! communicates with the original, and the directory is not valid until it is complete.
+//! Creates the data directory of a new single-node cluster from existing states. The cluster gets a
+//! new ID, so it never communicates with the original, and the directory is not valid until it is
+//! complete.
 
 use super::BackupError;
 use serde::Serialize;
@@ -65,7 +66,8 @@ pub struct RestoredShard {
     pub(super) from_node: Option<NodeId>,
 }
 
-/// Has `fill` turn an empty directory into the node's data directory. A failure leaves it empty again.
+/// Has `fill` turn an empty directory into the node's data directory. A failure leaves it empty
+/// again.
 pub async fn in_folder(
     dir: &Path,
     fill: impl AsyncFnOnce() -> Result<Restored, BackupError>,

@@ -1,5 +1,5 @@
-//! Restores a backup to a new cluster, one shard at a time. Each shard must match the hash that its replicas had at the
-//! mark.
+//! Restores a backup to a new cluster, one shard at a time. Each shard must match the hash that its
+//! replicas had at the mark.
 
 use super::BackupError::{self, Damaged};
 use super::archive::Archive;

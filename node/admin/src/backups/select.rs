@@ -93,7 +93,8 @@ impl Backups {
         })
     }
 
-    /// The backup `id`, or else the newest. `cluster`, which may be the start of an ID, restricts both to one cluster.
+    /// The backup `id`, or else the newest. `cluster`, which may be the start of an ID, restricts
+    /// both to one cluster.
     pub fn select(&self, id: Option<&str>, cluster: Option<&str>) -> Result<Selected, BackupError> {
         let place = &self.place;
         if self.all.is_empty() {
@@ -102,7 +103,8 @@ impl Backups {
             )));
         }
         let cluster = cluster.map(|start| self.cluster(start)).transpose()?;
-        // A damaged backup may belong to any cluster. It stays a candidate, so that an older one is never used silently.
+        // A damaged backup may belong to any cluster. It stays a candidate, so that an older one is
+        // never used silently.
         let may_be_of = |manifest: Option<&Manifest>, cluster: Option<&str>| {
             manifest.zip(cluster).is_none_or(|(manifest, cluster)| manifest.cluster == cluster)
         };

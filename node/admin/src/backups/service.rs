@@ -1,4 +1,5 @@
-//! The Backups service, which marks shards at their owners and retains their state while it is read.
+//! The Backups service, which marks shards at their owners and retains their state while it is
+//! read.
 
 use crate::limits;
 use parking_lot::Mutex;

@@ -56,7 +56,8 @@ pub(crate) async fn control(
     .map_err(errors::not_changed)
 }
 
-/// Stops starting moves, then updates the layout to match the groups. A change that cannot be cancelled continues.
+/// Stops starting moves, then updates the layout to match the groups. A change that cannot be
+/// cancelled continues.
 async fn cancel(
     membership: &Arc<ClusterContext>,
     request: &v1::ControlRequest,
@@ -137,7 +138,8 @@ async fn set(
         }
         let mut nodes = Vec::new();
         if state == v1::ChangeState::Cancelled {
-            // Nodes that were being drained stay in service, with the replicas that they still hold.
+            // Nodes that were being drained stay in service, with the replicas that they still
+            // hold.
             let left = change.wishes.iter().filter_map(|w| match w.wish {
                 Some(v1::wish::Wish::Drain(n) | v1::wish::Wish::Remove(n)) => Some(n),
                 _ => None,

@@ -31,7 +31,8 @@ use tonic::{Code, Status};
 
 /// The topology is sent at most this often.
 const SEND_EVERY: Duration = Duration::from_millis(20);
-/// It is sent again after this long without changes, so that both sides know that the other is there.
+/// It is sent again after this long without changes, so that both sides know that the other is
+/// there.
 const SEND_ANYWAY: Duration = Duration::from_secs(30);
 
 service!(ClusterService);

@@ -1,4 +1,5 @@
-//! The Setup service for a node that belongs to a cluster. Before that, `sojourn_node_runtime::identity::newcomer` serves it.
+//! The Setup service for a node that belongs to a cluster. Before that,
+//! `sojourn_node_runtime::identity::newcomer` serves it.
 
 use sojourn_engine::catalog::undecided::is_same;
 use sojourn_engine::request::{Input, Reply};
@@ -49,7 +50,8 @@ impl SetupService {
             return Ok(v1::BeginRestoredResponse::default());
         }
         self.api.require(Feature::Backups)?;
-        // Resend these in order, before any client's signals. If this call is retried, they are deduplicated.
+        // Resend these in order, before any client's signals. If this call is retried, they are
+        // deduplicated.
         let view = self.api.catalog.newest();
         let mut after_merges = Vec::new();
         for repeat in &state.repeats {
@@ -57,7 +59,8 @@ impl SetupService {
                 self.repeat(repeat).await?;
                 continue;
             }
-            // A recipient who is in the middle of a merge accepts nothing until the cluster has begun.
+            // A recipient who is in the middle of a merge accepts nothing until the cluster has
+            // begun.
             match tokio::time::timeout(FROZEN_AFTER, self.repeat(repeat)).await {
                 Ok(repeated) => repeated?,
                 Err(_) => after_merges.push(repeat),

@@ -1,7 +1,8 @@
-//! `Cluster.FinishUpgrade`: raises the cluster's feature level to the one that this version supports.
+//! `Cluster.FinishUpgrade`: raises the cluster's feature level to the one that this version
+//! supports.
 //!
-//! Every node marks its data folder first, and only then is the level stored. No folder can therefore hold data of the new
-//! level while an earlier release would still open it.
+//! Every node marks its data folder first, and only then is the level stored. No folder can
+//! therefore hold data of the new level while an earlier release would still open it.
 
 use sojourn_cluster::NodeId;
 use sojourn_journey::feature::NEWEST_LEVEL;
@@ -33,8 +34,8 @@ pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
     Err(with_reason(Code::FailedPrecondition, "refused", text))
 }
 
-/// What keeps a cluster at `level` from reaching the highest level that any of its nodes supports. That may be above this
-/// node's own, while a later version is being rolled out.
+/// What keeps a cluster at `level` from reaching the highest level that any of its nodes supports.
+/// That may be above this node's own, while a later version is being rolled out.
 fn obstacles(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
     let target = nodes
         .iter()
@@ -61,7 +62,8 @@ fn obstacles(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
 /// Finishes the upgrade. Runs on the owner of the catalog.
 ///
 /// # Errors
-/// A node is unreachable, runs an earlier version or cannot mark its folder; or the catalog cannot be changed.
+/// A node is unreachable, runs an earlier version or cannot mark its folder; or the catalog cannot
+/// be changed.
 pub(crate) async fn finish(
     api: &ApiContext,
     call: &CallContext,
@@ -86,7 +88,8 @@ pub(crate) async fn finish(
         });
         stored.await.map_err(errors::not_changed)?;
         tracing::info!(actor, level = NEWEST_LEVEL, "the upgrade is finished");
-        // The level is stored either way; a slow node refuses the new features only until it has caught up.
+        // The level is stored either way; a slow node refuses the new features only until it has
+        // caught up.
         let within = APPLIED_WITHIN.min(call.left() / 2);
         let _ = tokio::time::timeout(within, applied_everywhere(membership)).await;
     }
@@ -124,7 +127,8 @@ async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> 
     })
 }
 
-/// Waits until every other node reports the new level, so that the caller's next request succeeds on any of them.
+/// Waits until every other node reports the new level, so that the caller's next request succeeds
+/// on any of them.
 async fn applied_everywhere(membership: &ClusterContext) {
     let mut version = membership.topology.version();
     let lags = || {

@@ -1,4 +1,5 @@
-//! The EmailSetup service, which saves the cluster's relay, sender, public URL and tracking in the catalog.
+//! The EmailSetup service, which saves the cluster's relay, sender, public URL and tracking in the
+//! catalog.
 
 mod register;
 

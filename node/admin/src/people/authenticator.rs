@@ -1,6 +1,8 @@
-//! The second factor of a login with a password: one-time codes from an authenticator app, and recovery codes.
+//! The second factor of a login with a password: one-time codes from an authenticator app, and
+//! recovery codes.
 //!
-//! Codes are checked while a catalog change is prepared, so two requests cannot both use the same one.
+//! Codes are checked while a catalog change is prepared, so two requests cannot both use the same
+//! one.
 
 use super::record::Record;
 use super::{PeopleService, commit, fields, login, qr, refused, sessions, totp};
@@ -28,7 +30,8 @@ pub(super) struct Proof<'a> {
     pub new_key: &'a str,
 }
 
-/// Checks the second factor of someone who has proved the first. Returns their recovery codes if it set up a key.
+/// Checks the second factor of someone who has proved the first. Returns their recovery codes if it
+/// set up a key.
 pub(super) fn check_login(
     service: &PeopleService,
     call: &CallContext,
@@ -117,7 +120,8 @@ fn key_unavailable(why: &str) -> Status {
     refused("no_secrets_key", text)
 }
 
-/// Gives a person a new key and returns new recovery codes, or `None` if the code does not belong to that key.
+/// Gives a person a new key and returns new recovery codes, or `None` if the code does not belong
+/// to that key.
 fn set_key(
     api: &ApiContext,
     record: &mut Record,
@@ -154,8 +158,8 @@ pub(super) fn clear(record: &mut Record) {
     record.person.recovery_codes.clear();
 }
 
-/// Seals every key that is not yet sealed under the ring's current key, and returns how many there were. A key that the
-/// ring cannot open stays as it is.
+/// Seals every key that is not yet sealed under the ring's current key, and returns how many there
+/// were. A key that the ring cannot open stays as it is.
 pub(crate) async fn reseal(
     api: &ApiContext,
     call: &CallContext,
@@ -219,8 +223,8 @@ pub(crate) async fn get(
     Ok(describe(&state, &Record::of_caller(&state, &call.caller)?))
 }
 
-/// Changes the caller's one-time codes. A session is not enough for that: it takes their password, and the code in `field`
-/// if codes are on.
+/// Changes the caller's one-time codes. A session is not enough for that: it takes their password,
+/// and the code in `field` if codes are on.
 async fn change_own<T>(
     service: &PeopleService,
     call: &CallContext,

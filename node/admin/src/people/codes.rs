@@ -1,4 +1,5 @@
-//! Single-use codes, for invitations, password resets and command-line logins. The catalog stores only their hashes.
+//! Single-use codes, for invitations, password resets and command-line logins. The catalog stores
+//! only their hashes.
 
 use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::clock;
@@ -32,7 +33,8 @@ pub fn matcher(code: &str) -> impl Fn(Option<&OneTimeCode>) -> bool + use<> {
     }
 }
 
-/// The console page that accepts invitations. The code follows it after `#`, which browsers do not send to servers.
+/// The console page that accepts invitations. The code follows it after `#`, which browsers do not
+/// send to servers.
 pub fn invitation_page(api: &ApiContext) -> String {
     format!("{}/login/invitation", api.console_url)
 }

@@ -27,19 +27,22 @@ fn is_needed(state: &AccessState) -> bool {
     state.guarded && !grants.any(|g| g.workspace == EVERYWHERE && g.profile == SUPER_ADMIN)
 }
 
-/// The code's record, as long as it is valid and no person has been made a super administrator in another way.
+/// The code's record, as long as it is valid and no person has been made a super administrator in
+/// another way.
 pub fn current(state: &AccessState) -> Option<&OneTimeCode> {
     let code = state.logins.first_administrator.as_ref();
     code.filter(|code| code.expires_at > clock::wall().0 && is_needed(state))
 }
 
-/// Keeps a valid code in the data directory of the node that issued it, for as long as one is needed. Never returns.
+/// Keeps a valid code in the data directory of the node that issued it, for as long as one is
+/// needed. Never returns.
 pub async fn maintain(api: Arc<ApiContext>, directory: PathBuf) {
     let path = directory.join(FILE);
     let mut changes = api.catalog.watch_access();
     loop {
         let state = changes.borrow_and_update().clone();
-        // A replica that is still replaying its log may not have reached the code yet, so a missing one proves nothing.
+        // A replica that is still replaying its log may not have reached the code yet, so a missing
+        // one proves nothing.
         if state.guarded
             && let Ok(code) = std::fs::read_to_string(&path)
             && (!is_needed(&state)

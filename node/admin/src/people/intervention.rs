@@ -1,5 +1,5 @@
-//! The handlers with which an administrator acts on a person's whole account: disabling it, and ending its sessions or
-//! one-time codes. The caller must manage all of the person's access.
+//! The handlers with which an administrator acts on a person's whole account: disabling it, and
+//! ending its sessions or one-time codes. The caller must manage all of the person's access.
 
 use super::issued::Leaver;
 use super::members::member;

@@ -25,7 +25,8 @@ pub(super) fn is_cluster_administrator(state: &AccessState, caller: &Caller) -> 
     caller.permissions(state, EVERYWHERE).contains(Permission::MembersWrite)
 }
 
-/// The relay for emails about accounts. The inbox of `dev` delivers nothing, and other people can read it.
+/// The relay for emails about accounts. The inbox of `dev` delivers nothing, and other people can
+/// read it.
 pub(super) fn relay(api: &ApiContext) -> Option<std::sync::Arc<Relay>> {
     let relay = api.actions.relays.real();
     relay.filter(|relay| relay.inbox().is_none())
@@ -63,8 +64,8 @@ impl<'a> Link<'a> {
         Link { api, call, code: codes::generate(), by_email: !link_only && relay(api).is_some() }
     }
 
-    /// Makes this the person's only valid link. Whoever sees a link can take the account, so unless it will be emailed,
-    /// the caller must manage all of the person's grants.
+    /// Makes this the person's only valid link. Whoever sees a link can take the account, so unless
+    /// it will be emailed, the caller must manage all of the person's grants.
     pub fn attach(&self, state: &AccessState, record: &mut Record) -> Result<(), Status> {
         let caller = &self.call.caller;
         if !self.by_email {
@@ -80,7 +81,8 @@ impl<'a> Link<'a> {
         Ok(())
     }
 
-    /// Emails the link or returns it, once the change that attached it is committed. A person who can log in gets none.
+    /// Emails the link or returns it, once the change that attached it is committed. A person who
+    /// can log in gets none.
     pub async fn deliver(self, record: &Record) -> v1::InviteResponse {
         let api = self.api;
         let call = self.call;
@@ -172,7 +174,8 @@ fn take_link(state: &AccessState, code: &str) -> Result<(Record, OneTimeCode), S
     let links = [record.person.invitation.take(), record.person.password_reset.take()];
     let link =
         links.into_iter().flatten().find(|link| matches(Some(link))).ok_or_else(unknown_code)?;
-    // Whoever saw a link could use it themselves after a demotion. One that was emailed may cover other workspaces too.
+    // Whoever saw a link could use it themselves after a demotion. One that was emailed may cover
+    // other workspaces too.
     let is_covered = |grant: &v1::Grant| issued::could_grant(state, link.issuer(), grant);
     let grants = &record.principal.grants;
     if !(grants.iter().all(is_covered) || (link.confirms && grants.iter().any(is_covered))) {

@@ -1,4 +1,5 @@
-//! Ties invitations and tokens to the person who issued them, so that they don't outlast that person's access.
+//! Ties invitations and tokens to the person who issued them, so that they don't outlast that
+//! person's access.
 
 use super::record::Record;
 use sojourn_engine::access::{AccessState, Permission, expiry};
@@ -8,7 +9,8 @@ use sojourn_proto::stored::{AccessChange, Person, Principal};
 use sojourn_proto::v1::{Grant, Offboarding, OffboardingItem};
 use tonic::Status;
 
-/// Whether the issuer of an invitation could still give this profile. That is always so if it has no issuer.
+/// Whether the issuer of an invitation could still give this profile. That is always so if it has
+/// no issuer.
 pub(super) fn could_grant(state: &AccessState, issuer: u64, grant: &Grant) -> bool {
     let could = |person: &Principal| {
         let held = state.permissions(person, None, &grant.workspace);
@@ -17,7 +19,8 @@ pub(super) fn could_grant(state: &AccessState, issuer: u64, grant: &Grant) -> bo
     issuer == 0 || state.principal(issuer).is_some_and(|person| could(person))
 }
 
-/// The issuer to record for a new invitation. A token that has outlasted its creator's access acts for nobody.
+/// The issuer to record for a new invitation. A token that has outlasted its creator's access acts
+/// for nobody.
 pub(super) fn issuer(state: &AccessState, caller: &Caller, grants: &[Grant]) -> u64 {
     let issuer = caller.issuer(state);
     let is_responsible =

@@ -1,5 +1,5 @@
-//! Invitations to people who already have an account in another workspace. Until they accept, the inviting workspace learns
-//! nothing about them and has no say over their account.
+//! Invitations to people who already have an account in another workspace. Until they accept, the
+//! inviting workspace learns nothing about them and has no say over their account.
 
 use super::codes::HOUR;
 use super::invitations::{self, INVITATION_HOURS};

@@ -1,4 +1,5 @@
-//! The handlers that start sessions. They run on the catalog's owner, and the node that received the call sets the cookie.
+//! The handlers that start sessions. They run on the catalog's owner, and the node that received
+//! the call sets the cookie.
 
 use super::authenticator::{self, Proof};
 use super::record::Record;
@@ -32,7 +33,8 @@ pub(super) fn failed(
     with_reason(Code::Unauthenticated, cause, text)
 }
 
-/// Verifies a password, unless there have been too many wrong ones for this name from the caller's network.
+/// Verifies a password, unless there have been too many wrong ones for this name from the caller's
+/// network.
 pub(super) async fn check_password(
     api: &PeopleService,
     call: &CallContext,
@@ -157,7 +159,8 @@ async fn with_password(
     Ok(started.await?.result)
 }
 
-/// Starts the session of someone who has proved or chosen their password, once their second factor is checked.
+/// Starts the session of someone who has proved or chosen their password, once their second factor
+/// is checked.
 pub(super) fn start_with_password(
     api: &PeopleService,
     call: &CallContext,

@@ -7,7 +7,8 @@ use super::{oidc, password, throttle};
 pub struct Logins {
     /// Hashes and verifies passwords.
     pub passwords: password::Passwords,
-    /// Counts failed attempts. Passwords are checked on the catalog's owner, so the count covers the whole cluster.
+    /// Counts failed attempts. Passwords are checked on the catalog's owner, so the count covers
+    /// the whole cluster.
     pub throttle: throttle::Throttle,
     /// Counts each person's wrong one-time codes.
     pub code_throttle: throttle::Throttle,

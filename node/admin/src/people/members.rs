@@ -17,7 +17,8 @@ fn is_member(principal: &Principal, place: &str) -> bool {
     place == EVERYWHERE || principal.grants.iter().any(covers)
 }
 
-/// Finds a person by address or ID. Only a cluster-wide administrator finds those outside the workspace.
+/// Finds a person by address or ID. Only a cluster-wide administrator finds those outside the
+/// workspace.
 pub(super) fn member(
     state: &AccessState,
     caller: &Caller,
@@ -63,7 +64,8 @@ fn check_grant(
         let why = "this profile has no permissions in a workspace; grant it for the whole cluster";
         return Err(invalid_field("profile", why));
     }
-    // Another workspace's administrator may have registered this address and kept the account for themselves.
+    // Another workspace's administrator may have registered this address and kept the account for
+    // themselves.
     let trusted = record.is_pending() || record.person.confirmed;
     if old.is_none() && !trusted {
         let text = format!(
@@ -154,7 +156,8 @@ pub(crate) async fn invite(
             );
             return Err(with_reason(Code::AlreadyExists, "already_member", text));
         }
-        // Someone whose only link has expired could never log in to accept, so they get a new link instead.
+        // Someone whose only link has expired could never log in to accept, so they get a new link
+        // instead.
         let can_accept = record.person.last_login_at > 0
             || (link.by_email && record.to_proto(state).status == "invited");
         let is_stranger = can_accept

@@ -1,4 +1,5 @@
-//! The People service: logins, people's own accounts, the members of workspaces, and login providers.
+//! The People service: logins, people's own accounts, the members of workspaces, and login
+//! providers.
 
 pub(super) mod account;
 mod authenticator;
@@ -52,8 +53,9 @@ struct Committed<T> {
     unconfirmed: Vec<u64>,
 }
 
-/// Makes a change on the catalog's owner, and waits until the other nodes have it: behind a load balancer, the caller's
-/// next request may reach any of them. `prepare` fills in the change from the committed state.
+/// Makes a change on the catalog's owner, and waits until the other nodes have it: behind a load
+/// balancer, the caller's next request may reach any of them. `prepare` fills in the change from
+/// the committed state.
 async fn commit<T>(
     api: &ApiContext,
     call: &CallContext,

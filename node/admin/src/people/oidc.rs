@@ -1,10 +1,12 @@
 //! OpenID Connect's authorisation code flow.
 //!
-//! Nodes keep nothing between the two steps. The browser holds one random secret, from which the state, the nonce and the
-//! PKCE verifier are derived, so any node can finish a login that another began.
+//! Nodes keep nothing between the two steps. The browser holds one random secret, from which the
+//! state, the nonce and the PKCE verifier are derived, so any node can finish a login that another
+//! began.
 //!
-//! Providers bend the specification in many small ways, so their responses are read as plain JSON. Only the checks that
-//! security depends on are strict, and those of the ID token are in `id_token`.
+//! Providers bend the specification in many small ways, so their responses are read as plain JSON.
+//! Only the checks that security depends on are strict, and those of the ID token are in
+//! `id_token`.
 
 mod claims;
 mod http;
@@ -39,7 +41,8 @@ pub struct Attempt<'a> {
     pub provider: &'a LoginProvider,
     /// The secret that the client holds.
     pub secret: &'a str,
-    /// A test derives different values from its secret, so its code cannot be redeemed for a session.
+    /// A test derives different values from its secret, so its code cannot be redeemed for a
+    /// session.
     pub is_test: bool,
 }
 
@@ -65,7 +68,8 @@ impl Attempt<'_> {
     }
 }
 
-/// What is needed to talk to a provider. It is fetched for each login, so key rotation needs no handling.
+/// What is needed to talk to a provider. It is fetched for each login, so key rotation needs no
+/// handling.
 struct Configuration {
     discovery: Object,
     keys: Vec<Value>,
@@ -77,7 +81,8 @@ impl Configuration {
         endpoint(&self.discovery, name)
     }
 
-    /// Whether a list in the discovery document has an item. A list that is missing or empty has only `default`.
+    /// Whether a list in the discovery document has an item. A list that is missing or empty has
+    /// only `default`.
     fn supports(&self, list: &str, item: &str, default: &str) -> bool {
         match self.discovery.get(list).and_then(Value::as_array) {
             Some(items) if !items.is_empty() => items.iter().any(|listed| listed == item),
@@ -97,7 +102,8 @@ fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
     Ok(url)
 }
 
-/// A node's connection to login providers. Errors are clauses about the provider, for administrators.
+/// A node's connection to login providers. Errors are clauses about the provider, for
+/// administrators.
 #[derive(Default)]
 pub struct Providers {
     http: Http,
@@ -149,8 +155,8 @@ impl Providers {
         Ok(url.into())
     }
 
-    /// Redeems a code, verifies the ID token and returns its claims, together with the user info if that is needed and
-    /// arrives before `deadline`.
+    /// Redeems a code, verifies the ID token and returns its claims, together with the user info if
+    /// that is needed and arrives before `deadline`.
     ///
     /// # Errors
     /// The provider cannot be reached or refuses the code, or its response is invalid.
@@ -173,8 +179,8 @@ impl Providers {
             .map_err(|why| format!("its ID token is invalid: {why}"))?;
         claims.chosen_claim.clone_from(&provider.email_claim);
 
-        // Many providers report groups, and some even the address, only as user info. A test fetches it in any case, to
-        // show every claim that a rule could use.
+        // Many providers report groups, and some even the address, only as user info. A test
+        // fetches it in any case, to show every claim that a rule could use.
         let is_needed = claims.is_incomplete(provider);
         let has_endpoint = (configuration.discovery.get("userinfo_endpoint"))
             .is_some_and(|endpoint| !endpoint.is_null());
@@ -274,7 +280,8 @@ impl Providers {
             |method| configuration.supports("token_endpoint_auth_methods_supported", method, BASIC);
         let basic = secret.is_some() && supports(BASIC);
         let mut response = self.http.send(request(basic)?).await?;
-        // Providers such as OneLogin list both methods, but accept only the one that is selected for the client.
+        // Providers such as OneLogin list both methods, but accept only the one that is selected
+        // for the client.
         if basic && supports("client_secret_post") && response.refuses_client() {
             response = self.http.send(request(false)?).await?;
         }

@@ -1,4 +1,5 @@
-//! Checks the strength of passwords, and hashes and verifies them with argon2id away from the async threads.
+//! Checks the strength of passwords, and hashes and verifies them with argon2id away from the async
+//! threads.
 
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
@@ -35,7 +36,8 @@ impl Default for Passwords {
 }
 
 impl Passwords {
-    /// Returns the hash of a new password. `names` are the person's own, which make a password easier to guess.
+    /// Returns the hash of a new password. `names` are the person's own, which make a password
+    /// easier to guess.
     ///
     /// # Errors
     /// The password in `field` is too weak, or the node is busy with other passwords.
@@ -61,8 +63,8 @@ impl Passwords {
         .await?
     }
 
-    /// Returns whether a password matches a hash. Without a hash it takes just as long and returns false, so that the
-    /// response time does not reveal who has an account.
+    /// Returns whether a password matches a hash. Without a hash it takes just as long and returns
+    /// false, so that the response time does not reveal who has an account.
     ///
     /// # Errors
     /// The node is busy with other passwords.

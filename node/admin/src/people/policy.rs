@@ -25,7 +25,8 @@ pub(super) fn require_passwords(state: &AccessState) -> Result<(), Status> {
     Ok(())
 }
 
-/// Saves the default policy along with a cluster's first person, whose arrival would otherwise change it.
+/// Saves the default policy along with a cluster's first person, whose arrival would otherwise
+/// change it.
 pub(super) fn keep_defaults(api: &ApiContext, state: &AccessState, change: &mut AccessChange) {
     let policy = state.login_policy();
     if state.logins.policy.is_none()
@@ -103,7 +104,8 @@ pub(crate) async fn update(
     Ok(updated.await?.result)
 }
 
-/// Ends the sessions that a policy would not have started, and shortens those that it would have ended sooner.
+/// Ends the sessions that a policy would not have started, and shortens those that it would have
+/// ended sooner.
 fn enforce(state: &AccessState, change: &mut AccessChange, policy: &LoginPolicy) {
     let (lifetime, idle) = sessions::lengths(policy);
     for record in Record::filter(state, |_, _| true) {

@@ -144,7 +144,8 @@ fn check_rules(
     Ok(())
 }
 
-/// Ends the sessions of everyone who logs in through a provider that is being deleted or pointed at another issuer.
+/// Ends the sessions of everyone who logs in through a provider that is being deleted or pointed at
+/// another issuer.
 fn disconnect(
     state: &AccessState,
     change: &mut AccessChange,

@@ -5,7 +5,8 @@ use qrcodegen::{QrCode, QrCodeEcc};
 /// The longest text. Its code is 53 modules wide, and so fits a terminal.
 pub(super) const MAX_BYTES: usize = 180;
 
-/// The rows of a text's QR code, with `1` for a dark module. Empty if the text is longer than [`MAX_BYTES`].
+/// The rows of a text's QR code, with `1` for a dark module. Empty if the text is longer than
+/// [`MAX_BYTES`].
 pub(super) fn encode(text: &str) -> Vec<String> {
     let code = QrCode::encode_binary(text.as_bytes(), QrCodeEcc::Medium).ok();
     let Some(code) = code.filter(|_| text.len() <= MAX_BYTES) else {
@@ -24,7 +25,8 @@ mod tests {
     #[test]
     fn every_size_matches_an_independent_encoder() {
         let text = "otpauth://".repeat(19);
-        // The hashes are of the output of Python's `qrcode` package, with level M and the same masks.
+        // The hashes are of the output of Python's `qrcode` package, with level M and the same
+        // masks.
         for (length, size, hash) in [
             (100, 41, "4147ac3082359681"),
             (120, 45, "4a8f577af06ec40b"),

@@ -100,7 +100,8 @@ impl Record {
         grants.sort_by(|a, b| a.workspace.cmp(&b.workspace));
     }
 
-    /// Checks that the caller could take away every one of the person's grants. Only then may it get hold of the account.
+    /// Checks that the caller could take away every one of the person's grants. Only then may it
+    /// get hold of the account.
     pub fn require_managed_by(&self, state: &AccessState, caller: &Caller) -> Result<(), Status> {
         // The detailed error would name workspaces that the caller cannot see.
         caller.may_grant(state, &self.principal.grants).map_err(|_| {
@@ -148,7 +149,8 @@ impl Record {
     /// The person as an administrator sees them.
     pub fn seen_by(&self, state: &AccessState, caller: &Caller) -> v1::Person {
         let mut person = self.to_proto(state);
-        // Until their first login, the name is what another workspace's administrator may have typed.
+        // Until their first login, the name is what another workspace's administrator may have
+        // typed.
         let is_foreign = |grant: &v1::Grant| caller.permissions(state, &grant.workspace).is_empty();
         let mut own = self.principal.grants.iter().filter(|grant| grant.workspace != EVERYWHERE);
         if self.person.last_login_at == 0 && own.any(is_foreign) {

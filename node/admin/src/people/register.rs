@@ -1,4 +1,5 @@
-//! Registers the RPCs for people and logins, and the job that issues the first administrator's code.
+//! Registers the RPCs for people and logins, and the job that issues the first administrator's
+//! code.
 
 use super::{PeopleService, account, first_administrator, login, members, providers};
 use super::{authenticator, intervention, joining, policy, removal, reset};

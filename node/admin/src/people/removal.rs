@@ -28,7 +28,8 @@ struct Removal {
     record: Record,
     place: String,
     deletes_account: bool,
-    /// They had not accepted their invitation, so nothing in the workspace refers to them as a member.
+    /// They had not accepted their invitation, so nothing in the workspace refers to them as a
+    /// member.
     was_only_invited: bool,
 }
 
@@ -139,7 +140,8 @@ fn check(
     Ok((removal, response))
 }
 
-/// Takes the person off the recipient lists of the workspaces that they leave, one catalog change at a time.
+/// Takes the person off the recipient lists of the workspaces that they leave, one catalog change
+/// at a time.
 async fn unsubscribe(
     service: &PeopleService,
     call: &CallContext,
@@ -168,7 +170,8 @@ fn mentions(text: &str, email: &str) -> bool {
     words.any(|word| word.trim_matches(['\'', '.']).to_lowercase() == email)
 }
 
-/// Adds the journeys that name an address and the reports that go to external ones, in these workspaces.
+/// Adds the journeys that name an address and the reports that go to external ones, in these
+/// workspaces.
 fn add_definitions(
     service: &PeopleService,
     caller: &Caller,
@@ -208,7 +211,8 @@ fn add_definitions(
     }
 }
 
-/// Adds the journeys, reports and open tasks that an administrator should review, in the workspaces that pass a test.
+/// Adds the journeys, reports and open tasks that an administrator should review, in the workspaces
+/// that pass a test.
 pub(super) async fn add_remaining(
     service: &PeopleService,
     call: &CallContext,
@@ -274,7 +278,8 @@ pub(crate) async fn remove(
     access::change(service, call, "", |_| Ok(None)).await?;
     let before = service.api.catalog.access();
     let (removal, checked) = check(service, &call.caller, request)?;
-    // The subscriptions end first, because a removal that fails halfway can be repeated only while the person is a member.
+    // The subscriptions end first, because a removal that fails halfway can be repeated only while
+    // the person is a member.
     unsubscribe(service, call, &removal).await?;
     let removed = commit(service, call, |state, change| {
         let removal = Removal::plan(state, &call.caller, request)?;

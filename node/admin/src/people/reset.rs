@@ -52,7 +52,8 @@ pub(crate) async fn request(
             let text = "passwords cannot be reset by email here; ask an administrator";
             return Err(refused("no_email_reset", text));
         }
-        // Neither the response nor its timing may depend on the account, so the rest happens afterwards.
+        // Neither the response nor its timing may depend on the account, so the rest happens
+        // afterwards.
         if recipient(&service.api.catalog.access(), email).is_some()
             && service.logins.reset_throttle.attempt_without_delay(email)
         {

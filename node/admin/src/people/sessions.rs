@@ -113,7 +113,8 @@ pub(super) fn start(
     })
 }
 
-/// Saves the person and ends their sessions, except for the one that `keep` uses. Returns how many were ended.
+/// Saves the person and ends their sessions, except for the one that `keep` uses. Returns how many
+/// were ended.
 pub(super) fn end_all(
     state: &AccessState,
     change: &mut AccessChange,

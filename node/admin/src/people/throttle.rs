@@ -1,5 +1,5 @@
-//! Slows down password guessing. Attempts are counted per account name and network, so that a guesser cannot lock a
-//! person out from elsewhere. Names without an account are counted too.
+//! Slows down password guessing. Attempts are counted per account name and network, so that a
+//! guesser cannot lock a person out from elsewhere. Names without an account are counted too.
 
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
@@ -41,8 +41,8 @@ impl Failures {
 pub struct Throttle(Mutex<HashMap<Key, Failures>>);
 
 impl Throttle {
-    /// Admits an attempt, and counts it as a failure until [`Throttle::succeeded`] is called. Counting first keeps
-    /// parallel guesses from all being admitted.
+    /// Admits an attempt, and counts it as a failure until [`Throttle::succeeded`] is called.
+    /// Counting first keeps parallel guesses from all being admitted.
     ///
     /// # Errors
     /// How long the caller must wait.
@@ -62,7 +62,8 @@ impl Throttle {
         Ok(())
     }
 
-    /// Like [`Throttle::attempt`], but admits only the attempts that need no wait, until they are forgotten.
+    /// Like [`Throttle::attempt`], but admits only the attempts that need no wait, until they are
+    /// forgotten.
     pub fn attempt_without_delay(&self, name: &str) -> bool {
         let known = self.0.lock().get(&key(name, None)).copied();
         let is_used_up =

@@ -65,7 +65,8 @@ pub(super) fn is_code(typed: &str) -> bool {
     compact(typed).len() == DIGITS
 }
 
-/// The time step of a code. The steps just before and after `now` count too, to allow for slow typing and clock drift.
+/// The time step of a code. The steps just before and after `now` count too, to allow for slow
+/// typing and clock drift.
 pub(super) fn step_of(key: &[u8], typed: &str, now: i64) -> Option<i64> {
     let typed = compact(typed);
     let current = now / STEP;

@@ -1,5 +1,5 @@
-//! Advances erasures on the catalog's owner. Each stage reads what is left to do from the catalog and is safe to repeat, so
-//! a new owner continues where the last one stopped.
+//! Advances erasures on the catalog's owner. Each stage reads what is left to do from the catalog
+//! and is safe to repeat, so a new owner continues where the last one stopped.
 
 use super::{copies, last_change, peer, purged_at, records, retention};
 use crate::backups::erasures;
@@ -26,9 +26,11 @@ const TICK: Duration = Duration::from_millis(250);
 const CONCURRENCY: usize = 8;
 /// How many erasures share one catalog entry or one sweep.
 const BATCH: usize = 500;
-/// Fewer erasures share one once they have this many records, as the batches of a retention period do.
+/// Fewer erasures share one once they have this many records, as the batches of a retention period
+/// do.
 const BATCH_RECORDS: usize = 2_000;
-/// Signals that were in flight during an erasure get this many microseconds to record their conflicts.
+/// Signals that were in flight during an erasure get this many microseconds to record their
+/// conflicts.
 const GRACE: i64 = 1_000_000;
 /// How long inspecting all of a customer's records may take.
 const INSPECTION: Duration = Duration::from_secs(20);
@@ -133,7 +135,8 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
     }
 }
 
-/// Drops other customers' conflicts with erased ones, erases deleted workspaces, and notes each shard's position.
+/// Drops other customers' conflicts with erased ones, erases deleted workspaces, and notes each
+/// shard's position.
 pub(super) async fn sweep_shards(service: PrivacyService) {
     let api = &service;
     let mut owner = OwnerLoop::every(&api.membership, TICK);
@@ -180,7 +183,8 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     let Some(first) = batch.first() else {
         return Ok(());
     };
-    // Erasures are dated in order, so one wrong date passes on to all later ones, whose age is then unknown.
+    // Erasures are dated in order, so one wrong date passes on to all later ones, whose age is then
+    // unknown.
     if batch.iter().any(|e| clock::is_future(e.removed_at)) {
         tokio::time::sleep(Duration::from_micros(GRACE.unsigned_abs())).await;
     }

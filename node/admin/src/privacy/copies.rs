@@ -1,4 +1,5 @@
-//! Erases and verifies the data that belongs to no customer's record: hooks' events and the signal catalogue's field names.
+//! Erases and verifies the data that belongs to no customer's record: hooks' events and the signal
+//! catalogue's field names.
 
 use super::records::Found;
 use super::service::PrivacyService;
@@ -29,7 +30,8 @@ fn add_terms(erasure: &mut Erasure, found: &Found) {
     erasure.terms = person.terms();
 }
 
-/// Deletes a person's hook events during the request, if the feature level is too low to store their terms for later.
+/// Deletes a person's hook events during the request, if the feature level is too low to store
+/// their terms for later.
 pub(super) async fn erase_events_early(api: &PrivacyService, erasure: &Erasure, found: &Found) {
     if erasure.terms.is_empty() {
         let mut erasure = erasure.clone();
@@ -41,7 +43,8 @@ pub(super) async fn erase_events_early(api: &PrivacyService, erasure: &Erasure, 
     }
 }
 
-/// Deletes the hook events of erased people. Returns how many doubtful events each erasure has left, by its ID.
+/// Deletes the hook events of erased people. Returns how many doubtful events each erasure has
+/// left, by its ID.
 pub(super) async fn erase_events(
     api: &PrivacyService,
     erasures: Vec<Erasure>,
@@ -60,7 +63,8 @@ pub(super) async fn erase_events(
 
 fn is_named_after(person: &Person, workspace: &str, field: &v1::SignalField, until: i64) -> bool {
     let find = |text: &str| person.find_in(&Content::of(workspace, text));
-    // A plain word at the top level, such as `admin`, is part of the schema even if it is also someone's key.
+    // A plain word at the top level, such as `admin`, is part of the schema even if it is also
+    // someone's key.
     let is_word = |name: &str| name.chars().all(|c| c.is_alphabetic() || c == '_');
     let path = field.path.as_str();
     let (top, nested) = path.split_once(['.', '[']).unwrap_or((path, ""));

@@ -1,4 +1,5 @@
-//! Exports a person as JSON Lines: each of their customers in turn, and each customer's linked records.
+//! Exports a person as JSON Lines: each of their customers in turn, and each customer's linked
+//! records.
 
 mod audiences;
 mod hook_events;
@@ -24,11 +25,13 @@ use tonic::{Code, Status};
 
 /// Starts the page token of a scan in progress.
 const SCANNING: &str = "s/";
-/// Starts the page token of a [`Queue`]. Without a prefix, it is a [`Token`] of the customer that the request names.
+/// Starts the page token of a [`Queue`]. Without a prefix, it is a [`Token`] of the customer that
+/// the request names.
 const QUEUED: &str = "q/";
 
 sojourn_node_runtime::page_token! {
-    /// A hash of the customer's identifiers, the number of the one being exported, and the text of its cursor.
+    /// A hash of the customer's identifiers, the number of the one being exported, and the text of
+    /// its cursor.
     struct Token {
         links: Hex<16>,
         number: usize,
@@ -62,7 +65,8 @@ pub(crate) async fn export(
     next_page(&subject, &call, queue).await
 }
 
-/// Finds the person's records, and returns the first of them with the lines that belong to no record.
+/// Finds the person's records, and returns the first of them with the lines that belong to no
+/// record.
 async fn first_page(
     subject: &Subject<'_>,
     call: &CallContext,

@@ -1,4 +1,5 @@
-//! The ErasureLists service, which erases the customers in a file. Each row gets an ordinary erasure with its own receipt.
+//! The ErasureLists service, which erases the customers in a file. Each row gets an ordinary
+//! erasure with its own receipt.
 
 use super::request;
 use super::service::PrivacyService;
@@ -37,7 +38,8 @@ pub(super) async fn erase(
     let Some(selection) = selection else {
         return Ok(v1::EraseRowResponse { next_page_token: search_token, ..Default::default() });
     };
-    // A second run finds the receipt of the first by this ID, and so spares a customer who has signed up again.
+    // A second run finds the receipt of the first by this ID, and so spares a customer who has
+    // signed up again.
     let key = format!("{}\0{}", subject.identifier, row.reason);
     let id = format!("row {}", request::hashed_id(&key));
     let (mut outcome, earlier, detail) = judge(&subject, &selection, &id, row.allow_unknown);

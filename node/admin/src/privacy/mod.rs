@@ -1,11 +1,12 @@
-//! Exports and erases customers across the cluster. `docs/decisions/0015-erasure.md` explains the design.
+//! Exports and erases customers across the cluster. `docs/decisions/0015-erasure.md` explains the
+//! design.
 //!
-//! Both begin with a `scan` for the records that carry the identifier, of which `subject` chooses the person's own.
-//! An erasure starts as an entry in the catalog (`request`). The catalog's owner then finds and erases the customer's
-//! records (`records`, `coordinator`) through their shards' owners (`peer`, `shard`). Each node clears its memory
-//! and rewrites its files (`purge`), and the `receipt` reports how far all of this has come.
-//! `copies` covers the data outside customers' records.
-//! `lists` erases the rows of a file, and `retention` erases inactive customers.
+//! Both begin with a `scan` for the records that carry the identifier, of which `subject` chooses
+//! the person's own. An erasure starts as an entry in the catalog (`request`). The catalog's owner
+//! then finds and erases the customer's records (`records`, `coordinator`) through their shards'
+//! owners (`peer`, `shard`). Each node clears its memory and rewrites its files (`purge`), and the
+//! `receipt` reports how far all of this has come. `copies` covers the data outside customers'
+//! records. `lists` erases the rows of a file, and `retention` erases inactive customers.
 
 mod coordinator;
 mod copies;
@@ -44,7 +45,8 @@ use tokio::sync::Notify;
 
 pub use request::erase_workspace;
 
-/// A node waits this long before it asks for its turn to purge, so that one rewrite of its files serves many erasures.
+/// A node waits this long before it asks for its turn to purge, so that one rewrite of its files
+/// serves many erasures.
 const PURGE_AFTER: Span = Span::from_seconds(16 * 3_600);
 /// Receipts promise that running nodes have started their purge this long after the request.
 const PURGE_BY: Span = Span::from_seconds(20 * 3_600);
@@ -80,8 +82,9 @@ impl Privacy {
     }
 }
 
-/// The ID of the latest membership change; `None` while it is in progress. Moving a replica can copy erased data from a
-/// node that has not purged to one that has, so a purge counts only until the next change.
+/// The ID of the latest membership change; `None` while it is in progress. Moving a replica can
+/// copy erased data from a node that has not purged to one that has, so a purge counts only until
+/// the next change.
 fn last_change(cluster: &ClusterState) -> Option<String> {
     match &cluster.change {
         None => Some(String::new()),

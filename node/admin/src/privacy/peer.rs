@@ -29,7 +29,8 @@ pub(super) fn record_id(text: &str) -> Result<RecordId, Status> {
     RecordId::parse(text).ok_or_else(|| errors::invalid_field("record", "expected a record ID"))
 }
 
-/// Runs a step on the owner of its shard, on the catalog's owner or on this node, whichever it is for.
+/// Runs a step on the owner of its shard, on the catalog's owner or on this node, whichever it is
+/// for.
 pub(super) async fn ask(
     api: &PrivacyService,
     call: &CallContext,

@@ -1,4 +1,5 @@
-//! Removes erased customers from this node's memory at once, and from its files when a purge is due.
+//! Removes erased customers from this node's memory at once, and from its files when a purge is
+//! due.
 
 use super::coordinator::first_batch;
 use super::{PURGE_AFTER, copies, last_change, peer, purge_turn, purged_at};
@@ -50,7 +51,8 @@ fn forget(api: &PrivacyService, erasure: &Erasure) {
     }
 }
 
-/// Clears this node's memory whenever it learns of an erasure, and again once the signals in flight have landed.
+/// Clears this node's memory whenever it learns of an erasure, and again once the signals in flight
+/// have landed.
 pub(super) async fn clear_memory(service: PrivacyService) {
     let api = &service;
     for (workspace, until) in api.catalog.state().erasures.erased_until() {
@@ -69,7 +71,8 @@ pub(super) async fn clear_memory(service: PrivacyService) {
                 current.insert(stage);
             }
         }
-        // This includes erasures that have just settled, because a node that was behind may have sent the names again.
+        // This includes erasures that have just settled, because a node that was behind may have
+        // sent the names again.
         let changed: Vec<Erasure> = cleared
             .symmetric_difference(&current)
             .filter_map(|(id, _)| api.catalog.state().erasures.get(id))
@@ -80,7 +83,8 @@ pub(super) async fn clear_memory(service: PrivacyService) {
     }
 }
 
-/// The erasures that this node has yet to purge and the latest membership change, once any of them is due.
+/// The erasures that this node has yet to purge and the latest membership change, once any of them
+/// is due.
 fn due(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
     let state = api.catalog.state();
     let change = last_change(&state.cluster)?;
@@ -165,7 +169,8 @@ async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> R
     Ok(())
 }
 
-/// Rewrites every store, so that no file holds the erased customers. Repeating it after a crash is safe.
+/// Rewrites every store, so that no file holds the erased customers. Repeating it after a crash is
+/// safe.
 async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String> {
     refuse_copies(&api.privacy.dir)?;
     let dir = api.privacy.dir.clone();
@@ -226,7 +231,8 @@ fn stored_shards(history: &Store, open: &[u16]) -> Result<Vec<u16>, String> {
     Ok(stored)
 }
 
-/// Fails if the data directory holds damaged files that were set aside, because they cannot be rewritten.
+/// Fails if the data directory holds damaged files that were set aside, because they cannot be
+/// rewritten.
 fn refuse_copies(dir: &Path) -> Result<(), String> {
     for dir in [dir.to_owned(), dir.join("log")] {
         let unlisted = |error: std::io::Error| format!("cannot list {}: {error}", dir.display());

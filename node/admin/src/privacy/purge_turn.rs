@@ -1,8 +1,8 @@
 //! Lets one node purge at a time, so that the others keep their full capacity.
 //!
-//! A node raises its flag and then asks for the others' flags. Of two nodes that do so together, at least one sees the other
-//! and steps back. Nothing is stored, so a node that stops holds no turn. Erasure is correct without turns, which is why a
-//! node that cannot be reached is ignored.
+//! A node raises its flag and then asks for the others' flags. Of two nodes that do so together, at
+//! least one sees the other and steps back. Nothing is stored, so a node that stops holds no turn.
+//! Erasure is correct without turns, which is why a node that cannot be reached is ignored.
 
 use super::service::PrivacyService;
 use super::{PURGE_AFTER, PURGE_BY, peer};
@@ -43,7 +43,8 @@ pub(super) async fn take(api: &PrivacyService) -> Turn<'_> {
         for node in &others {
             asked.push(peer::ask_node(api, &call, *node, Step::Status(true)));
         }
-        // Step back at the first raised flag. Nodes that all waited for a silent peer would keep seeing each other's.
+        // Step back at the first raised flag. Nodes that all waited for a silent peer would keep
+        // seeing each other's.
         let mut is_taken = false;
         while !is_taken && let Some(answer) = asked.next().await {
             is_taken = answer.is_ok_and(|answer| answer.purging);

@@ -23,8 +23,8 @@ fn time(micros: i64) -> Option<i64> {
     (micros > 0).then_some(micros)
 }
 
-/// The nodes that must purge: those that the cluster had when the erasure was requested, and those that have joined
-/// before it settled.
+/// The nodes that must purge: those that the cluster had when the erasure was requested, and those
+/// that have joined before it settled.
 fn nodes(erasure: &Erasure, cluster: &ClusterState) -> Vec<v1::ErasureNode> {
     let change = last_change(cluster);
     let joined = cluster.present().filter(|_| erasure.settled_at == 0);

@@ -38,8 +38,9 @@ pub(super) async fn inspect(
     Ok(answer.inspection.unwrap_or_default())
 }
 
-/// Inspects some records and all that are linked with them, at a moment when no merge or unlink is changing them. The
-/// links of a record that was erased at `at` or later belong to a new customer, and are not followed.
+/// Inspects some records and all that are linked with them, at a moment when no merge or unlink is
+/// changing them. The links of a record that was erased at `at` or later belong to a new customer,
+/// and are not followed.
 pub(super) async fn find(
     api: &PrivacyService,
     call: &CallContext,
@@ -179,13 +180,15 @@ pub(super) fn keep_latest(entries: &mut Vec<Suppression>, entry: Suppression) {
     }
 }
 
-/// The change that replaces the customer's suppression entries with hashed ones, which the erasure also keeps.
+/// The change that replaces the customer's suppression entries with hashed ones, which the erasure
+/// also keeps.
 pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> ErasureChange {
     let workspace = erasure.workspace.as_str();
     let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
     let readable = readable_entries(workspace, &state.suppressions, &addresses);
     let (mut lift, mut hashed): (Vec<_>, Vec<_>) = readable.into_iter().unzip();
-    // The customer's subscriptions end. The topics that they left stay closed to every address that they had.
+    // The customer's subscriptions end. The topics that they left stay closed to every address that
+    // they had.
     let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
     for choice in
         records.flat_map(|id| state.suppressions.listed_as(workspace, &choice_key(workspace, id)))
@@ -220,9 +223,11 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     }
 }
 
-/// The records that are still to be erased, each before the one that it points to, so that no pointer is left dangling.
+/// The records that are still to be erased, each before the one that it points to, so that no
+/// pointer is left dangling.
 pub(super) fn due(found: &Found, at: i64) -> Vec<&String> {
-    // A record that has been erased and linked again goes once more if the record that it points to does.
+    // A record that has been erased and linked again goes once more if the record that it points to
+    // does.
     let is_due = |id: &&String| way(found, id).iter().any(|record| record.erased_at < at);
     let mut due: Vec<&String> = found.keys().filter(is_due).collect();
     due.sort_by_cached_key(|id| Reverse(way(found, id).len()));

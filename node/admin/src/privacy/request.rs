@@ -46,7 +46,8 @@ pub(crate) async fn erase(
     call: &CallContext,
     request: &v1::EraseCustomerRequest,
 ) -> Result<v1::Erasure, Status> {
-    // The request may have been forwarded to this node, but its calls to the customer's shards start here.
+    // The request may have been forwarded to this node, but its calls to the customer's shards
+    // start here.
     let call = &CallContext { forwarded: false, ..*call };
     let subject = Subject::new(api, &request.workspace, request.customer.clone(), request.scope)?;
     let space = subject.workspace;
@@ -128,7 +129,8 @@ async fn select(
     })?;
     let selection = match subject.search(&call.lasting(call.left() * 2 / 3), &mut scan).await {
         Ok(Some(selection)) => selection,
-        // A large workspace or an unavailable shard must not prevent erasing a customer by their key.
+        // A large workspace or an unavailable shard must not prevent erasing a customer by their
+        // key.
         unfinished => {
             let selection = subject.without_search(call).await?;
             if selection.covered.is_empty() && !request.allow_unknown {
@@ -158,10 +160,12 @@ fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Sele
         erasure.separate = selection.separate.concat();
     }
     erasure.unsearched = selection.is_partial;
-    // Erasing an ID by its key is about that record, but anything else is about a person, wherever they are.
+    // Erasing an ID by its key is about that record, but anything else is about a person, wherever
+    // they are.
     let has_key = selection.covered.contains(&subject.id());
     let is_about_person = !has_key || address_of(&subject.identifier).is_some();
-    // Level 9 cannot store who the separate people are. Verification recognises them by a count that needs no review.
+    // Level 9 cannot store who the separate people are. Verification recognises them by a count
+    // that needs no review.
     let are_all_separate = erasure.left_out > 0
         && selection.left_out() == selection.separate.len()
         && !selection.is_partial;
@@ -182,8 +186,8 @@ fn unknown_customer(subject: &Subject<'_>, selection: &Selection) -> Status {
     with_reason(Code::NotFound, "not_found", text)
 }
 
-/// Starts to erase all customers of a workspace that takes no signals any more, or returns the receipt if that has
-/// been done. Call it on the catalog's owner.
+/// Starts to erase all customers of a workspace that takes no signals any more, or returns the
+/// receipt if that has been done. Call it on the catalog's owner.
 ///
 /// # Errors
 /// The feature level is too low, or the catalog cannot be changed now.

@@ -1,7 +1,7 @@
 //! Retention periods, which erase a workspace's inactive customers or delete its old [`history`].
 //!
-//! A period is set after a [`preview`]. The catalog's owner then makes a daily [`run`], which finds customers with a
-//! [`search`] of each shard and erases them a [`batch`] at a time.
+//! A period is set after a [`preview`]. The catalog's owner then makes a daily [`run`], which finds
+//! customers with a [`search`] of each shard and erases them a [`batch`] at a time.
 
 pub(super) mod batch;
 pub(super) mod history;

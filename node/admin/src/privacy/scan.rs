@@ -1,4 +1,5 @@
-//! Scans a workspace for the records that carry an identifier. A scan can outlast a request, so its progress is a token.
+//! Scans a workspace for the records that carry an identifier. A scan can outlast a request, so its
+//! progress is a token.
 
 use super::export::lines;
 use super::peer::{self, record_id};
@@ -142,7 +143,8 @@ impl<'a> Scan<'a> {
         Ok(self.is_done())
     }
 
-    /// The records that were found, as they are now, and the person's recent signals that created no record.
+    /// The records that were found, as they are now, and the person's recent signals that created
+    /// no record.
     pub async fn results(&self, call: &CallContext) -> Result<CarriersFound, Status> {
         let shards = &self.api.shards;
         let mut requests: Vec<_> = (0..shards.count()).map(|shard| self.request(shard)).collect();

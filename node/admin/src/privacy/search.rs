@@ -121,7 +121,8 @@ pub(super) async fn here(
     .await
 }
 
-/// How many separate people with this address an erasure at feature level 9 kept. Later erasures name them instead.
+/// How many separate people with this address an erasure at feature level 9 kept. Later erasures
+/// name them instead.
 fn unnamed_separate(api: &ApiContext, erasure: &Erasure, identifier: &Identifier) -> u32 {
     let pseudonym = pseudonym_text(api.catalog.hooks().key(), &erasure.workspace, identifier);
     let was_requested = address_of(identifier).is_some() && pseudonym == erasure.pseudonym;
@@ -157,7 +158,8 @@ fn search(
             return;
         };
         if newer_from.get(&id).is_some_and(|index| record.index < *index) {
-            // If the record was erased twice, the first erasure's decision is here, but it holds no data.
+            // If the record was erased twice, the first erasure's decision is here, but it holds no
+            // data.
             let is_erasure =
                 Decision::decode(&record.bytes).is_ok_and(|one| one.erasure().is_some());
             found.remains += u64::from(!is_erasure);

@@ -72,7 +72,8 @@ pub(super) async fn erase(
 ) -> Result<bool, Status> {
     let id = record_id(&step.record)?;
     let replica = shard.clone();
-    // The key of an identifier that has no record is not known, so an actor with its anonymous key stands in.
+    // The key of an identifier that has no record is not known, so an actor with its anonymous key
+    // stands in.
     let key = reading(move || {
         let (bucket, _) = read::bucket(&*replica, id.hash).map_err(|e| unreadable(&e))?;
         Ok(tombstone::find(&bucket, id).map_or_else(|| id.key(), |r| r.customer.key.clone()))

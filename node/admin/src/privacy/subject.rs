@@ -1,5 +1,5 @@
-//! Chooses the records that an export or erasure covers. A record that may be someone else's is named, but is covered
-//! only on request.
+//! Chooses the records that an export or erasure covers. A record that may be someone else's is
+//! named, but is covered only on request.
 
 use super::records::{self, Found};
 use super::scan::{CARRIERS, Scan};
@@ -356,7 +356,8 @@ pub(super) fn name(record: &FoundRecord) -> String {
     format!("{}={}", key.name, key.value)
 }
 
-/// The candidates who have the identifier as their own but are separate people, with the reason, by record ID.
+/// The candidates who have the identifier as their own but are separate people, with the reason, by
+/// record ID.
 fn separate(
     candidates: &[Candidate],
     identities: &BTreeMap<String, CarrierIdentity>,
@@ -379,7 +380,8 @@ fn separate(
             let has_lost_one =
                 erased_holders.iter().filter(|erasure| one.since < erasure.at).any(|erasure| {
                     match erasure.terms.is_empty() {
-                        // The kind of key is unknown, so spare the member if the request has another record to cover.
+                        // The kind of key is unknown, so spare the member if the request has
+                        // another record to cover.
                         true => member.is_person() && members.iter().any(|other| other.is_named),
                         false => differs_from(member.identity, &Person::erased_by(erasure)),
                     }

@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tonic::Status;
 
-/// How long a node may take to list its keys. The change itself needs the rest of the request's deadline.
+/// How long a node may take to list its keys. The change itself needs the rest of the request's
+/// deadline.
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes that must confirm that they have a key.
@@ -115,7 +116,8 @@ pub(super) async fn rekey(
     let keyring = shared(&service.api, call, Confirm::All).await?;
     let mut response =
         v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };
-    // A node that has just become the owner may not have applied every secret yet, so this goes through the log.
+    // A node that has just become the owner may not have applied every secret yet, so this goes
+    // through the log.
     let mut scopes = BTreeSet::new();
     let collect = |state: &CatalogState| {
         let outdated = state.secrets.all().filter(|secret| !keyring.is_current(&secret.sealed));

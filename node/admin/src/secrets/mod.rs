@@ -1,4 +1,5 @@
-//! The Secrets service, which encrypts values and stores them in the catalog. Nothing here returns or logs a value.
+//! The Secrets service, which encrypts values and stores them in the catalog. Nothing here returns
+//! or logs a value.
 
 pub(crate) mod keys;
 mod register;

@@ -22,7 +22,8 @@ pub(super) fn signed_endpoint(state: &CatalogState, scope: &str, secret: &str) -
     found.map(|endpoint| endpoint.name)
 }
 
-/// The users of each secret that is named in a workspace, or in `*`, whether or not the secret exists.
+/// The users of each secret that is named in a workspace, or in `*`, whether or not the secret
+/// exists.
 pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, Vec<SecretUse>> {
     let mut found: BTreeMap<String, Vec<SecretUse>> = BTreeMap::new();
     let mut note = |kind: &str, name: &str, file: &str| {

@@ -15,7 +15,8 @@ const RECORDS: usize = 20_000;
 /// The most bytes in a definition's ID and fingerprint together.
 const RECORD_BYTES: usize = 512;
 
-/// A record needs the same permission as its definition, because a false one would let an edit be overwritten.
+/// A record needs the same permission as its definition, because a false one would let an edit be
+/// overwritten.
 fn may_change(call: &CallContext, access: &AccessState, space: &str, id: &str) -> bool {
     let permission = match id.split_once('/').unwrap_or_default().0 {
         "journey" | "tests" | "template" | "picture" | "audience" | "alerts" => {

@@ -228,7 +228,8 @@ impl WorkspacesService {
         Ok(record)
     }
 
-    /// Stores the record that `prepare` derives from the committed state, and waits until it is in effect.
+    /// Stores the record that `prepare` derives from the committed state, and waits until it is in
+    /// effect.
     async fn put(
         &self,
         call: &CallContext,

@@ -11,12 +11,14 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tonic::Status;
 
-/// The most rehearsals at once. Each may compile all of a workspace's journeys, on the catalog's owner.
+/// The most rehearsals at once. Each may compile all of a workspace's journeys, on the catalog's
+/// owner.
 pub(super) const CONCURRENCY: usize = 2;
 /// When a caller that got no turn should try again.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only from their own task.
+/// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only
+/// from their own task.
 pub(super) const METHODS: &[&str] = &[
     rpc::alerts::PutSettings::PATH,
     rpc::audiences::Delete::PATH,

@@ -1,5 +1,5 @@
-//! The catalog owner's background work on workspaces: it records existing ones once the cluster is guarded, and erases
-//! deleted ones when their time is up.
+//! The catalog owner's background work on workspaces: it records existing ones once the cluster is
+//! guarded, and erases deleted ones when their time is up.
 
 use crate::limits;
 use crate::privacy::service::PrivacyService;

@@ -1,4 +1,5 @@
-//! Finds customers who missed a journey: entries that `per_day` refused, and notices and dates that were too late.
+//! Finds customers who missed a journey: entries that `per_day` refused, and notices and dates that
+//! were too late.
 
 use super::counts::{Count, Subject};
 use sojourn_engine::audience::summary;
@@ -7,14 +8,16 @@ use sojourn_engine::owner::Shard;
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_proto::v1::{AlertCount, AlertKind};
 
-/// How long a day's refusals still count after midnight, so that the last of them outlast the delay before firing.
+/// How long a day's refusals still count after midnight, so that the last of them outlast the delay
+/// before firing.
 const AFTER_MIDNIGHT: Span = Span::from_seconds(3_600);
 /// How long a dropped notice or date counts as a problem.
 const DROPPED_FOR: Span = Span::from_seconds(86_400);
 /// A workspace has one alert for all of them.
 const LATE_SUBJECT: &str = "audiences";
 
-/// The journeys that have refused entries today, each with the number of entries that it admitted first.
+/// The journeys that have refused entries today, each with the number of entries that it admitted
+/// first.
 pub(super) fn ceilings(
     state: &CatalogState,
     view: &View,

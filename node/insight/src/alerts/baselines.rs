@@ -1,4 +1,5 @@
-//! Learns how often a signal type arrives, and turns a journey's running total of overrides into a count per period.
+//! Learns how often a signal type arrives, and turns a journey's running total of overrides into a
+//! count per period.
 
 use super::rules::OVERRIDES_PERIOD_MAX_SECONDS;
 use super::{SECOND, micros};
@@ -15,7 +16,8 @@ const GAPS: usize = 16;
 /// The most increases that are remembered for a journey.
 const INCREASES: usize = 200;
 
-/// The longest silence that is normal for a type, in microseconds; `None` until the type is expected.
+/// The longest silence that is normal for a type, in microseconds; `None` until the type is
+/// expected.
 pub(super) fn learned_period(cadence: &SignalCadence) -> Option<i64> {
     let last_seen = cadence.last_seen.filter(|_| cadence.arrivals >= ARRIVALS)?;
     let longest = cadence.gaps.first().map_or(0, |gap| gap.amount);
@@ -25,7 +27,8 @@ pub(super) fn learned_period(cadence: &SignalCadence) -> Option<i64> {
     Some(longest.cast_signed().saturating_mul(2).max(shortest))
 }
 
-/// Records a type's latest arrival. To limit writes, arrivals within an hour of the last are ignored unless `exact` is set.
+/// Records a type's latest arrival. To limit writes, arrivals within an hour of the last are
+/// ignored unless `exact` is set.
 pub(super) fn note_arrival(cadence: &mut SignalCadence, at: i64, exact: bool) {
     if let Some(last) = cadence.last_seen {
         if at - last < HOUR {
@@ -44,7 +47,8 @@ pub(super) fn note_arrival(cadence: &mut SignalCadence, at: i64, exact: bool) {
     cadence.arrivals = cadence.arrivals.saturating_add(1);
 }
 
-/// Records a journey's total, and returns the number of overrides in the last `period` microseconds.
+/// Records a journey's total, and returns the number of overrides in the last `period`
+/// microseconds.
 pub(super) fn note_overrides(
     history: &mut OverrideHistory,
     total: u64,
@@ -67,7 +71,8 @@ pub(super) fn note_overrides(
 mod tests {
     use super::*;
 
-    /// Signals arrive in these hours, counted from a Monday. Returns the hours at which one was overdue, and the final period.
+    /// Signals arrive in these hours, counted from a Monday. Returns the hours at which one was
+    /// overdue, and the final period.
     fn run(hours: impl Iterator<Item = i64>) -> (Vec<i64>, Option<i64>) {
         let mut cadence = SignalCadence::default();
         let mut late = Vec::new();

@@ -111,8 +111,8 @@ fn subject_of(target: &Target) -> String {
     }
 }
 
-/// What this node knows about a destination. Actions that wait behind an open breaker, or were deferred by a 503, have no
-/// failed attempts to show for it.
+/// What this node knows about a destination. Actions that wait behind an open breaker, or were
+/// deferred by a 503, have no failed attempts to show for it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Health {
     Working,

@@ -1,6 +1,7 @@
 //! Sends the notifications that are pending in the catalog, and records the results.
 //!
-//! If the owner fails between sending and recording, its successor sends the notification again with the same ID.
+//! If the owner fails between sending and recording, its successor sends the notification again
+//! with the same ID.
 
 use super::text::{describe, kind_name};
 use super::{ACTOR, SECOND, TICK, is_deleted};
@@ -23,7 +24,8 @@ use tokio::time::Instant;
 
 /// The most notifications that are sent at once.
 const AT_ONCE: usize = 32;
-/// How long a pause keeps the notifications of a resolved alert, which cannot be deleted while they are pending.
+/// How long a pause keeps the notifications of a resolved alert, which cannot be deleted while they
+/// are pending.
 const KEPT_WHILE_PAUSED: i64 = 24 * 3_600 * SECOND;
 /// Stands for the notification's text in an operation's inputs.
 pub(crate) const TEXT: &str = "{{ text }}";
@@ -133,7 +135,8 @@ pub(super) async fn run(api: Arc<ApiContext>) {
         let Some(_sending) = api.membership.start_notice() else {
             continue;
         };
-        // A deposed owner must not send, and a new one must first apply what its predecessor recorded.
+        // A deposed owner must not send, and a new one must first apply what its predecessor
+        // recorded.
         let until = Instant::now() + limits::DEADLINE;
         if api.catalog.group().read_index(until).await.is_ok() {
             let all = due(&api.catalog.state());

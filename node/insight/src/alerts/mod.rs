@@ -1,8 +1,9 @@
-//! Watches journeys for stalled customers, silent signal types, failing actions and frequent overrides.
+//! Watches journeys for stalled customers, silent signal types, failing actions and frequent
+//! overrides.
 //!
-//! The catalog's owner collects [`counts`] from every shard, turns them into [`readings`], and stores the resulting
-//! [`transitions`] in the catalog together with their notifications, which it then [`deliver`]s. An alert therefore fires
-//! once, whichever node owns the catalog later.
+//! The catalog's owner collects [`counts`] from every shard, turns them into [`readings`], and
+//! stores the resulting [`transitions`] in the catalog together with their notifications, which it
+//! then [`deliver`]s. An alert therefore fires once, whichever node owns the catalog later.
 
 mod audiences;
 mod baselines;

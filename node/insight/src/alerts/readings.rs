@@ -167,7 +167,8 @@ fn allowed_silence(rule: &AlertRule, cadence: &SignalCadence) -> Option<i64> {
     }
 }
 
-/// A count must fall to half the threshold to be healthy, so that one that hovers around it does not flap.
+/// A count must fall to half the threshold to be healthy, so that one that hovers around it does
+/// not flap.
 fn compare(Count { count, unverified }: Count, rule: &AlertRule) -> Reading {
     let condition = if count >= rule.threshold {
         Condition::Problem
@@ -208,7 +209,8 @@ impl<'a> Watch<'a> {
             .filter(|j| !j.deleted)
     }
 
-    /// The types whose cadence is learned, each with whether an active journey or a rule needs it at the moment.
+    /// The types whose cadence is learned, each with whether an active journey or a rule needs it
+    /// at the moment.
     fn signal_types(&self) -> impl Iterator<Item = (&'a str, bool)> + use<'a> {
         let mut types: BTreeMap<&'a str, bool> = BTreeMap::new();
         for journey in self.journeys() {

@@ -37,8 +37,8 @@ pub(crate) fn defaults() -> AlertSettings {
     }
 }
 
-/// Combines the rules that match a subject, from the most general to the most specific. The result has the subject of the
-/// most specific one, which alone decides whether the alert is disabled.
+/// Combines the rules that match a subject, from the most general to the most specific. The result
+/// has the subject of the most specific one, which alone decides whether the alert is disabled.
 pub(super) fn effective(rules: &[AlertRule], kind: AlertKind, subject: &str) -> AlertRule {
     let group = match kind {
         AlertKind::Silence => subject,

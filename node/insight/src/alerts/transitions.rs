@@ -134,8 +134,8 @@ mod tests {
     use super::*;
     use sojourn_proto::v1::AlertKind;
 
-    /// Runs one check per minute: `P` is a problem, `?` is unclear and `.` is healthy. Returns the minutes at which each alert
-    /// fired and resolved.
+    /// Runs one check per minute: `P` is a problem, `?` is unclear and `.` is healthy. Returns the
+    /// minutes at which each alert fired and resolved.
     fn run(conditions: &str) -> Vec<(i64, Option<i64>)> {
         let mut record = WorkspaceAlerts::default();
         let mut streaks = Streaks::new();

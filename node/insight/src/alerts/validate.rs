@@ -1,4 +1,5 @@
-//! Validates alert settings. A rule or recipient that is already saved stays valid when what it names is deleted.
+//! Validates alert settings. A rule or recipient that is already saved stays valid when what it
+//! names is deleted.
 
 use crate::alerts::deliver::Content;
 use crate::alerts::rules::OVERRIDES_PERIOD_MAX_SECONDS;

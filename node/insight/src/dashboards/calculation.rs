@@ -49,7 +49,8 @@ impl Calculation {
                 let plans = terms.iter().map(|term| {
                     let mut plan = plan.with_card(term.clone());
                     plan.rank = (terms[0].metric(), terms[0].variable.clone());
-                    // Revenue per customer must divide by those who were active in the period, not by the new ones.
+                    // Revenue per customer must divide by those who were active in the period, not
+                    // by the new ones.
                     if matches!(term.metric(), Metric::Paths | Metric::Customers)
                         && terms.iter().any(Card::is_about_events)
                     {
@@ -60,7 +61,8 @@ impl Calculation {
                 plans.collect()
             }
         };
-        // A scheduled report that is late includes the events since it was due, so the cut follows the real clock.
+        // A scheduled report that is late includes the events since it was due, so the cut follows
+        // the real clock.
         let now = setting.zone.to_datetime(super::now());
         let comparison = card.compared(compare).map(|compare| match card.kind {
             Kind::Cohort => Err("the rows of a cohort card are already successive periods"),

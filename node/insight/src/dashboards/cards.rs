@@ -1,4 +1,5 @@
-//! Turns Path Finder reports into the tables of cards. Each cell carries the condition that selects the paths it counted.
+//! Turns Path Finder reports into the tables of cards. Each cell carries the condition that selects
+//! the paths it counted.
 
 mod attribution;
 mod cohort;

@@ -25,12 +25,14 @@ pub(super) struct Comparison {
     today: Date,
     /// The time on the last day at which the earlier period is cut.
     cut: Option<DateTime>,
-    /// The distance between the periods, if it is whole years. Days are then matched by date, and weeks with the nearest one.
+    /// The distance between the periods, if it is whole years. Days are then matched by date, and
+    /// weeks with the nearest one.
     years: Option<Span>,
 }
 
 impl Comparison {
-    /// `now` is the local time. Cutting at the same local time keeps a change of the clocks from moving the cut.
+    /// `now` is the local time. Cutting at the same local time keeps a change of the clocks from
+    /// moving the cut.
     ///
     /// # Errors
     /// Says why the period cannot be compared.
@@ -95,8 +97,8 @@ impl Comparison {
         zone.to_timestamp(self.cut?).ok()
     }
 
-    /// The start of the day, week or other unit that has the same position in the earlier period as the one that starts
-    /// on `day` has in the current period.
+    /// The start of the day, week or other unit that has the same position in the earlier period as
+    /// the one that starts on `day` has in the current period.
     pub fn counterpart(&self, grain: Grain, day: Date) -> Option<Date> {
         let (first, last) = self.current;
         if day < grain.start(first) || day > last {
@@ -114,8 +116,8 @@ impl Comparison {
         (grain.start(self.earlier.0)..=self.earlier.1).contains(&found).then_some(found)
     }
 
-    /// Whether the current period covers as much of the unit that starts on `day` as the earlier period covers of the one
-    /// that starts on `before`.
+    /// Whether the current period covers as much of the unit that starts on `day` as the earlier
+    /// period covers of the one that starts on `before`.
     pub fn covers_equally(&self, grain: Grain, day: Date, before: Date) -> bool {
         // The number of days, and whether the last of them is cut short.
         let covered = |start: Date, (first, last): (Date, Date), is_cut: bool| {

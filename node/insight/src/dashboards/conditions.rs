@@ -139,8 +139,9 @@ impl Step {
     }
 }
 
-/// Replaces every `where` in `dashboard` with a reading of `text` in which `NO` and `007` are texts, as they are in journeys.
-/// The rest of the file keeps YAML's older rules, so that `wide: yes` stays valid.
+/// Replaces every `where` in `dashboard` with a reading of `text` in which `NO` and `007` are
+/// texts, as they are in journeys. The rest of the file keeps YAML's older rules, so that
+/// `wide: yes` stays valid.
 pub(super) fn keep_spelling(dashboard: &mut Value, text: &str) {
     let mut options = serde_saphyr::Options::default();
     options.strict_booleans = true;

@@ -1,4 +1,5 @@
-//! Writes the Path Finder configuration of a card. The lists of records behind its cells use the same one.
+//! Writes the Path Finder configuration of a card. The lists of records behind its cells use the
+//! same one.
 
 use super::definition::{Kind, Metric, PeriodOf, is_set, seconds};
 use super::emails;
@@ -8,7 +9,8 @@ use serde_json::{Value, json};
 use sojourn_paths::report::key;
 use sojourn_proto::v1;
 
-/// Reports that depend on the time get it rounded down to this many seconds, so that their results can be cached.
+/// Reports that depend on the time get it rounded down to this many seconds, so that their results
+/// can be cached.
 const CLOCK_STEP_SECONDS: i64 = 300;
 
 impl Plan {
@@ -92,8 +94,8 @@ impl Plan {
         Some(range).filter(is_set)
     }
 
-    /// The card's `where`, that of its term and the dashboard's filters, which must all hold. An emails card applies
-    /// those that are not about emails or customers to its purchases.
+    /// The card's `where`, that of its term and the dashboard's filters, which must all hold. An
+    /// emails card applies those that are not about emails or customers to its purchases.
     fn conditions(&self, of_purchases: bool) -> Value {
         let own = [&self.card.conditions, &self.card.term_conditions];
         let own = own.into_iter().filter(|one| !one.is_empty());

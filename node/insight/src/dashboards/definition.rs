@@ -148,7 +148,8 @@ pub(crate) enum PeriodOf {
     Starts,
     /// Paths are cut to the period.
     Events,
-    /// The counted events or a funnel's first steps, whose paths stay whole. Files choose it by omitting `period_of`.
+    /// The counted events or a funnel's first steps, whose paths stay whole. Files choose it by
+    /// omitting `period_of`.
     #[serde(skip_deserializing)]
     Counted,
 }
@@ -266,7 +267,8 @@ impl Card {
         self.metric.unwrap_or(Metric::Paths)
     }
 
-    /// What the card's period selects. The events are the conversions for attribution, and the emails for an emails card.
+    /// What the card's period selects. The events are the conversions for attribution, and the
+    /// emails for an emails card.
     pub fn period_of(&self) -> PeriodOf {
         self.period_of.unwrap_or(match self.kind {
             Kind::Attribution | Kind::Emails => PeriodOf::Events,
@@ -346,7 +348,8 @@ impl Card {
         without_unset(serde_json::json!(self))
     }
 
-    /// Whether the card's numbers depend on events outside its period, which `period_of: events` cuts off.
+    /// Whether the card's numbers depend on events outside its period, which `period_of: events`
+    /// cuts off.
     pub fn needs_whole_paths(&self) -> bool {
         let of_paths =
             |axis: &str| axis.starts_with("begun_") || ["next", "first", "last"].contains(&axis);

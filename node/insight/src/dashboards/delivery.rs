@@ -1,7 +1,7 @@
 //! Emails dashboards. The catalog's owner sends the scheduled ones.
 //!
-//! It commits a claim for each recipient before it contacts the relay, so neither a restart nor a second owner can send
-//! the same report again.
+//! It commits a claim for each recipient before it contacts the relay, so neither a restart nor a
+//! second owner can send the same report again.
 
 use super::schedule::{Progress, Report, Schedule};
 use super::{Overrides, email, now, recipients};
@@ -21,7 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(2);
 const ACTOR: &str = "sojourn";
 /// The number of dashboards, and of each one's recipients, that are handled at a time.
 const CONCURRENCY: usize = 4;
-/// The number of attempts that wait for unavailable shards. Later ones send what there is, with a warning.
+/// The number of attempts that wait for unavailable shards. Later ones send what there is, with a
+/// warning.
 const PATIENT_ATTEMPTS: usize = 3;
 /// What a claimed delivery reports until its result is recorded.
 const UNCONFIRMED: &str = "the email was being sent, and the relay has not confirmed it";
@@ -176,7 +177,8 @@ impl Job {
         self.update(record).await.map(drop)
     }
 
-    /// Edits the committed schedule and commits the result. Returns it, unless the edit changed nothing.
+    /// Edits the committed schedule and commits the result. Returns it, unless the edit changed
+    /// nothing.
     async fn update(&self, edit: impl FnOnce(&mut Schedule)) -> Result<Option<Schedule>, Status> {
         let mut edited = None;
         let prepare = |all: &Texts| {
@@ -206,7 +208,8 @@ impl Job {
     }
 }
 
-/// Moves a delivery of `report` from one state to another. Returns false if it is no longer in the first.
+/// Moves a delivery of `report` from one state to another. Returns false if it is no longer in the
+/// first.
 fn advance(
     schedule: &mut Schedule,
     report: &Report,

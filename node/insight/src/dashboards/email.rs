@@ -1,5 +1,5 @@
-//! Renders a computed dashboard as an email, in HTML and plain text. It uses tables and inline styles only, and names no
-//! customers unless a card groups by a property that does.
+//! Renders a computed dashboard as an email, in HTML and plain text. It uses tables and inline
+//! styles only, and names no customers unless a card groups by a property that does.
 
 use crate::notify::Message;
 use sojourn_journey::language::template::escape_html;
@@ -189,7 +189,8 @@ impl Body {
     }
 }
 
-/// The positions of at most `limit` rows or columns: the newest periods, or else the first ones and the last.
+/// The positions of at most `limit` rows or columns: the newest periods, or else the first ones and
+/// the last.
 fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
     let count = headings.len();
     if count <= limit {

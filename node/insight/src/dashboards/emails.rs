@@ -1,4 +1,5 @@
-//! The parts of an emails card. Each is a pivot table of the `messages` source, which docs/messages/email.md describes.
+//! The parts of an emails card. Each is a pivot table of the `messages` source, which
+//! docs/messages/email.md describes.
 
 use super::definition::{Card, Metric};
 use super::plan::Plan;
@@ -18,8 +19,9 @@ pub(super) const PROPERTIES: [&str; 6] = [
 /// The default time after an email in which a purchase counts.
 const WINDOW: &str = "7d";
 
-/// Each rate's heading, the property that is 1 for the emails that it counts, and the activities that it is a share of.
-/// An email can bounce when it is offered to the relay, or after it has been sent.
+/// Each rate's heading, the property that is 1 for the emails that it counts, and the activities
+/// that it is a share of. An email can bounce when it is offered to the relay, or after it has been
+/// sent.
 pub(super) const RATES: [(&str, &str, &[&str]); 4] = [
     ("Open rate", "event.opened", &[SENT]),
     ("Click rate", "event.clicked", &[SENT]),
@@ -30,7 +32,8 @@ pub(super) const RATES: [(&str, &str, &[&str]); 4] = [
 /// The position of the column with the revenue, which follows `Sent`, the rates and `Conversions`.
 pub(super) const REVENUE_COLUMN: usize = RATES.len() + 2;
 
-/// A plan for each of [`RATES`] and, if the card has a `variable`, for the number and the sum of the purchases.
+/// A plan for each of [`RATES`] and, if the card has a `variable`, for the number and the sum of
+/// the purchases.
 pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
     let card = &plan.card;
     let by = match card.by.as_deref() {

@@ -1,4 +1,5 @@
-//! The features that a dashboard needs before it can be saved, because older nodes could not read it.
+//! The features that a dashboard needs before it can be saved, because older nodes could not read
+//! it.
 
 use super::conditions::{Step, measured};
 use super::definition::{Card, Dashboard, Kind, Metric};

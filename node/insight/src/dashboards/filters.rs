@@ -91,7 +91,8 @@ pub(super) fn select(
     Ok(())
 }
 
-/// The reports that list a filter's values: one for each data source, whatever the period and the other filters.
+/// The reports that list a filter's values: one for each data source, whatever the period and the
+/// other filters.
 pub(super) struct Menu {
     filter: Selection,
     pub requests: Vec<v1::PathReportRequest>,
@@ -127,7 +128,8 @@ impl Menu {
         Menu { filter: filter.clone(), requests, has_more_sources }
     }
 
-    /// `results` has an entry for each request. A source that cannot be read fails its cards, which say why.
+    /// `results` has an entry for each request. A source that cannot be read fails its cards, which
+    /// say why.
     pub fn result(
         self,
         results: impl Iterator<Item = v1::PathReportResult>,

@@ -1,6 +1,8 @@
-//! Dashboards: their file format, the Path Finder reports behind their cards, and their email reports.
+//! Dashboards: their file format, the Path Finder reports behind their cards, and their email
+//! reports.
 //!
-//! The console, the CLI and emails all show the tables that [`run`] returns, so their numbers agree.
+//! The console, the CLI and emails all show the tables that [`run`] returns, so their numbers
+//! agree.
 
 mod calculation;
 mod calendar;
@@ -94,7 +96,8 @@ pub(crate) struct Overrides<'a> {
     pub only_selected: bool,
 }
 
-/// Computes every card. A card that fails carries its own error. Periods such as `yesterday` count from `now`.
+/// Computes every card. A card that fails carries its own error. Periods such as `yesterday` count
+/// from `now`.
 ///
 /// # Errors
 /// The period, time zone or a filter is invalid, or Path Finder is unavailable.
@@ -183,8 +186,8 @@ fn calculations(planned: &[Planned]) -> impl Iterator<Item = &Calculation> {
     planned.iter().filter_map(|(_, one)| one.as_ref().ok())
 }
 
-/// The requests of the menus and then of the cards, in as few calls as possible. Those of one card stay together, so that
-/// they see the same events.
+/// The requests of the menus and then of the cards, in as few calls as possible. Those of one card
+/// stay together, so that they see the same events.
 fn batches(planned: &[Planned], menus: &[Menu]) -> Vec<Vec<v1::PathReportRequest>> {
     let mut batches: Vec<Vec<_>> = Vec::new();
     let of_menus = menus.iter().map(|menu| menu.requests.clone());
@@ -215,7 +218,8 @@ fn assemble(
     let mut room = limits::DASHBOARD_RESULT_BYTES;
     for (blank, calculation) in planned {
         let card = calculation.and_then(|calculation| {
-            // All of the card's results are taken first, so that an error leaves none for the next card.
+            // All of the card's results are taken first, so that an error leaves none for the next
+            // card.
             let own: Vec<_> = results.by_ref().take(calculation.reports()).collect();
             let mut reports = Vec::new();
             for result in own {

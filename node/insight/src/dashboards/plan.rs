@@ -42,13 +42,16 @@ pub(super) struct Plan {
     /// The titles of a journey's stages.
     titles: BTreeMap<String, String>,
     pub unit: Unit,
-    /// The metric and variable that order the rows. A formula's terms share them, so that they list the same rows.
+    /// The metric and variable that order the rows. A formula's terms share them, so that they list
+    /// the same rows.
     pub rank: (Metric, Option<String>),
-    /// Whether the card's `activities` are purchases, each of which counts in the row of the last email before it.
+    /// Whether the card's `activities` are purchases, each of which counts in the row of the last
+    /// email before it.
     pub follows_emails: bool,
     /// Whether it is a part of an emails card that shows revenue.
     pub has_purchases: bool,
-    /// Whether it is a term of a formula in which some term counts events. All terms then read variables at each event.
+    /// Whether it is a term of a formula in which some term counts events. All terms then read
+    /// variables at each event.
     pub is_among_events: bool,
 }
 
@@ -139,14 +142,16 @@ impl Plan {
         plan
     }
 
-    /// Whether the report must read variables at each event. For sums and means, it decides that itself.
+    /// Whether the report must read variables at each event. For sums and means, it decides that
+    /// itself.
     pub fn counts_events(&self) -> bool {
         self.card.metric() == Metric::Events
             || self.follows_emails
             || (self.is_among_events && self.card.variable.is_none())
     }
 
-    /// Whether the numbers may still change as the selected paths continue, which favours an earlier period.
+    /// Whether the numbers may still change as the selected paths continue, which favours an
+    /// earlier period.
     pub fn awaits_later_events(&self) -> bool {
         let card = &self.card;
         match card.period_of() {

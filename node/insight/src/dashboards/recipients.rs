@@ -1,7 +1,7 @@
 //! Decides which addresses a dashboard may be emailed to.
 //!
-//! A *reader* is a person who could open the dashboard in the console. Any other address is a *guest*, and adding one
-//! takes `workspace.write`.
+//! A *reader* is a person who could open the dashboard in the console. Any other address is a
+//! *guest*, and adding one takes `workspace.write`.
 
 use super::schedule::Schedule;
 use super::service::deletion;
@@ -43,8 +43,8 @@ pub(crate) fn validate(to: &[String]) -> Result<Vec<String>, Status> {
     Ok(addresses)
 }
 
-/// Checks that the caller may send the workspace's dashboards to these addresses, and returns the guests among them.
-/// `approved` are guests that someone with the permission has already added.
+/// Checks that the caller may send the workspace's dashboards to these addresses, and returns the
+/// guests among them. `approved` are guests that someone with the permission has already added.
 ///
 /// # Errors
 /// The caller cannot read dashboards, or may not add a guest.
@@ -87,7 +87,8 @@ pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) ->
     })
 }
 
-/// The schedules that send to an address, or to other guests. Cancelling the last recipient deletes a schedule.
+/// The schedules that send to an address, or to other guests. Cancelling the last recipient deletes
+/// a schedule.
 pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscription> {
     let found = state.dashboard_schedules.all().filter_map(|stored| {
         let schedule = Schedule::read(stored).filter(|schedule| schedule.sends_to(address))?;

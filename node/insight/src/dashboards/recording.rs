@@ -1,5 +1,5 @@
-//! The signal types that cards count. Saving a card records them for every customer, and running it warns about any that
-//! were discarded.
+//! The signal types that cards count. Saving a card records them for every customer, and running it
+//! warns about any that were discarded.
 
 use super::definition::{Card, Dashboard, Kind};
 use super::plan::Plan;
@@ -45,7 +45,8 @@ pub(super) fn signal_types(dashboard: &Dashboard) -> Vec<String> {
     Vec::from_iter(cards.flat_map(named).collect::<BTreeSet<_>>())
 }
 
-/// Adds the types to dashboards that were saved before feature level 10, without making a new revision.
+/// Adds the types to dashboards that were saved before feature level 10, without making a new
+/// revision.
 pub(super) async fn complete_earlier(service: paths::PathsService) {
     let api: &ApiContext = &service;
     let mut owner = OwnerLoop::every(&api.membership, TICK);

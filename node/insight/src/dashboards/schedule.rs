@@ -63,7 +63,8 @@ impl Timing {
         calendar::zone(&self.time_zone).unwrap_or(TimeZone::UTC)
     }
 
-    /// When the report is due in the day, week or month that comes `offset` after the one that contains `time`.
+    /// When the report is due in the day, week or month that comes `offset` after the one that
+    /// contains `time`.
     fn due(&self, time: Timestamp, offset: i32) -> Timestamp {
         let zone = self.zone();
         let start: Date = self.grain().shift(zone.to_datetime(time).date(), offset);
@@ -87,7 +88,8 @@ impl Timing {
 pub(super) enum Progress {
     /// The next attempt sends it.
     Pending,
-    /// A node has claimed it. If that node stops, nobody knows whether it was sent, so it is not sent again.
+    /// A node has claimed it. If that node stops, nobody knows whether it was sent, so it is not
+    /// sent again.
     Claimed,
     Sent,
     /// The recipient may no longer read the dashboard.
@@ -116,7 +118,8 @@ pub(crate) struct Schedule {
     to: Vec<String>,
     /// The recipients who need not be readers.
     pub guests: Vec<String>,
-    /// People who were removed from the workspace since it was last saved. Saving an old list must not make them guests.
+    /// People who were removed from the workspace since it was last saved. Saving an old list must
+    /// not make them guests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     removed: Vec<String>,
     timing: Timing,
@@ -131,7 +134,8 @@ impl Schedule {
         is_in(&self.removed) || (is_in(&self.to) && !is_in(&self.guests))
     }
 
-    /// A schedule that replaces `previous`. A period whose report has gone out does not get a second one.
+    /// A schedule that replaces `previous`. A period whose report has gone out does not get a
+    /// second one.
     pub fn new(
         to: Vec<String>,
         guests: Vec<String>,
@@ -208,8 +212,8 @@ impl Schedule {
         self.next_at > self.timing.due(now, 2)
     }
 
-    /// Starts the attempt that is due, and schedules the next in case this one never finishes. After an outage, only the
-    /// most recent period gets a report.
+    /// Starts the attempt that is due, and schedules the next in case this one never finishes.
+    /// After an outage, only the most recent period gets a report.
     pub(super) fn start_attempt(&mut self, now: Timestamp) {
         if !self.is_due(now) {
             return;

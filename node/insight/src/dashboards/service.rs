@@ -1,4 +1,5 @@
-//! The Dashboards service. Dashboards and their schedules are stored in the catalog, so every node has them.
+//! The Dashboards service. Dashboards and their schedules are stored in the catalog, so every node
+//! has them.
 
 use crate::dashboards::definition::Dashboard;
 use crate::dashboards::schedule::{Schedule, Timing};
@@ -255,7 +256,8 @@ impl DashboardsService {
             let previous = stored_schedule(&api.catalog.state(), space, name);
             let approved = previous.as_ref().map_or(&[][..], |one| &one.guests);
             let access = api.catalog.access();
-            // A member who has lost access must not become a guest just because the schedule is saved again.
+            // A member who has lost access must not become a guest just because the schedule is
+            // saved again.
             let was_member = |to: &String| previous.as_ref().is_some_and(|one| one.has_member(to));
             let others: Vec<String> = to.iter().filter(|to| !was_member(to)).cloned().collect();
             let guests = recipients::authorize(&access, &call.caller, space, &others, approved)?;

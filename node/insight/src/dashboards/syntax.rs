@@ -1,4 +1,5 @@
-//! Explains why a dashboard file cannot be parsed, in the terms of the file rather than those of the parser.
+//! Explains why a dashboard file cannot be parsed, in the terms of the file rather than those of
+//! the parser.
 
 use serde_saphyr::Error;
 use sojourn_journey::language::document;

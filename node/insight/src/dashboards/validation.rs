@@ -113,7 +113,8 @@ impl Card {
         Ok(())
     }
 
-    /// A dashboard's `compare` is not checked, because it applies only to the cards and periods that allow it.
+    /// A dashboard's `compare` is not checked, because it applies only to the cards and periods
+    /// that allow it.
     fn validate_comparison(&self) -> Result<(), String> {
         if self.compared(None).is_none() {
             return Ok(());

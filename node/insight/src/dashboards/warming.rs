@@ -1,4 +1,5 @@
-//! Computes the saved dashboards once after a node starts, so that their first reader does not wait for history to be read.
+//! Computes the saved dashboards once after a node starts, so that their first reader does not wait
+//! for history to be read.
 
 use super::Overrides;
 use crate::limits;

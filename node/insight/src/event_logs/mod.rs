@@ -107,7 +107,8 @@ impl EventLogsService {
 }
 
 impl Job {
-    /// Reads the whole file, and puts its valid rows in `spool`. A file that takes too long is reported as a problem.
+    /// Reads the whole file, and puts its valid rows in `spool`. A file that takes too long is
+    /// reported as a problem.
     fn read(&self, spool: Option<&mut Spool>) -> (v1::EventLogPreview, Option<SignalConsent>) {
         read_until(self.until, || self.read_file(spool)).unwrap_or_else(|timeout| {
             let preview = v1::EventLogPreview {
@@ -204,8 +205,8 @@ impl Job {
         Ok(())
     }
 
-    /// A row's signal and the hash of its customer, if sending it will not be refused. A refused last row would leave the
-    /// customer's history unfinished.
+    /// A row's signal and the hash of its customer, if sending it will not be refused. A refused
+    /// last row would leave the customer's history unfinished.
     fn check<'r>(&self, row: &'r Row) -> Result<(u64, &'r v1::Signal), String> {
         let signal = &row.signal.as_ref().map_err(ToString::to_string)?.wire;
         if signal.time.is_none() {

@@ -1,4 +1,5 @@
-//! Delivers event streams from the catalog's owner, with one task and one request at a time for each.
+//! Delivers event streams from the catalog's owner, with one task and one request at a time for
+//! each.
 
 use super::order::{self, Backlog};
 use super::status::{is_deleted, must_wait};
@@ -30,7 +31,8 @@ const SLOW_POLL: Duration = Duration::from_secs(5);
 const QUIET: i64 = 60_000_000;
 /// The least time between two rounds that find no backlog.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
-/// How long a round sends before it stores the cursor and reads again, which also leaves out newly erased customers.
+/// How long a round sends before it stores the cursor and reads again, which also leaves out newly
+/// erased customers.
 const ROUND: Duration = Duration::from_secs(2);
 /// The longest wait before a retry, unless the endpoint asks for more.
 const LONGEST_WAIT: Duration = Duration::from_secs(300);
@@ -38,7 +40,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(300);
 const LONGEST_ASKED: Duration = Duration::from_secs(3_600);
 /// The changes that one round reads from all shards together.
 const ROUND_CHANGES: u32 = 2_048;
-/// The fewest changes that are read from a shard. A stream that is not delivering reads only this many.
+/// The fewest changes that are read from a shard. A stream that is not delivering reads only this
+/// many.
 const PAGE_CHANGES: u32 = 16;
 /// How often an idle stream stores the time up to which it is complete, in microseconds.
 const IDLE_SAVE: i64 = 600_000_000;
@@ -81,7 +84,8 @@ async fn follow(api: &ApiContext, (workspace, name): &Key) {
     let mut views = api.catalog.watch();
     while api.membership.coordinates() {
         views.mark_unchanged();
-        // A deposed owner must not send, and a new one must first apply what its predecessor stored.
+        // A deposed owner must not send, and a new one must first apply what its predecessor
+        // stored.
         let until = Instant::now() + limits::DEADLINE;
         if api.catalog.group().read_index(until).await.is_err() {
             return;
@@ -131,7 +135,8 @@ struct Delivery {
     failures: u32,
     /// The earliest time for the next request, after a failure or because of the endpoint's rate.
     not_before: Option<Instant>,
-    /// The stream's revision, and when its endpoint was saved. A change of either ends the wait before a retry.
+    /// The stream's revision, and when its endpoint was saved. A change of either ends the wait
+    /// before a retry.
     revisions: (u64, i64),
 }
 
@@ -158,7 +163,8 @@ impl Delivery {
         self.not_before.is_none_or(|at| at <= by)
     }
 
-    /// Sends as much of a backlog as fits into a round, and returns whether the next round should follow at once.
+    /// Sends as much of a backlog as fits into a round, and returns whether the next round should
+    /// follow at once.
     async fn send(
         &mut self,
         api: &ApiContext,
@@ -234,7 +240,8 @@ impl Delivery {
         let progress = &self.progress;
         let horizon = backlog.complete_since;
         let since = progress.complete_until.max(progress.gap_reported_until);
-        // The horizon keeps moving. With a margin, a gap stays the same between retries and while the stream catches up.
+        // The horizon keeps moving. With a margin, a gap stays the same between retries and while
+        // the stream catches up.
         let until = horizon + (now - horizon).max(0) / 1_000;
         let known = progress.last_gap;
         let known = known.filter(|gap| gap.since == since && gap.until >= horizon);
@@ -346,7 +353,8 @@ fn endpoint(api: &ApiContext, record: &CatalogEventStream) -> v1::Endpoint {
     found.cloned().unwrap_or_else(missing)
 }
 
-/// Whether a request may start: nothing is paused, the stream is unchanged, and no handover is waiting.
+/// Whether a request may start: nothing is paused, the stream is unchanged, and no handover is
+/// waiting.
 fn may_send(api: &ApiContext, record: &CatalogEventStream) -> bool {
     let state = api.catalog.state();
     let now = current(&state, &record.workspace, &record.name);

@@ -1,8 +1,8 @@
 //! Event streams, which post moves, outcomes, messages and consent changes to an endpoint.
 //!
-//! A stream's cursor is one position per shard, in the catalog. The catalog's owner reads each [`shard`] after its position,
-//! puts the changes in [`order`], [`deliver`]s them, and then stores the new cursor. After a failure, its successor repeats
-//! whatever came after the stored cursor.
+//! A stream's cursor is one position per shard, in the catalog. The catalog's owner reads each
+//! [`shard`] after its position, puts the changes in [`order`], [`deliver`]s them, and then stores
+//! the new cursor. After a failure, its successor repeats whatever came after the stored cursor.
 
 mod deliver;
 mod metrics;
@@ -224,7 +224,8 @@ impl StreamsService {
         Ok(response)
     }
 
-    /// The events identify customers, so whoever has them sent must be allowed to download customers.
+    /// The events identify customers, so whoever has them sent must be allowed to download
+    /// customers.
     fn require_export(&self, call: &CallContext, space: &str) -> Result<(), Status> {
         let caller = &call.caller;
         let access = self.api.catalog.access();
@@ -232,7 +233,8 @@ impl StreamsService {
         downloads::require(&self.api, caller, space)
     }
 
-    /// Saves a stream even if `edit` changes nothing, because a new revision ends the wait before a retry.
+    /// Saves a stream even if `edit` changes nothing, because a new revision ends the wait before a
+    /// retry.
     async fn change(
         &self,
         call: &CallContext,

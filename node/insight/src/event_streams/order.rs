@@ -1,8 +1,9 @@
 //! Reads the next changes of all shards, and puts them in the order of delivery.
 //!
-//! A shard's log already has each of its customers in order. A merge moves a customer to another shard, which must then wait
-//! until the first one has been delivered up to the point at which the customer left. That point was committed before the
-//! merge was, so shards never wait for each other in a circle.
+//! A shard's log already has each of its customers in order. A merge moves a customer to another
+//! shard, which must then wait until the first one has been delivered up to the point at which the
+//! customer left. That point was committed before the merge was, so shards never wait for each
+//! other in a circle.
 
 use super::shard::{self, CONCURRENT_SHARDS};
 use futures::StreamExt as _;
@@ -47,7 +48,8 @@ impl Page {
     }
 }
 
-/// For each merge, by customer hash and revision: the shard that the customer left, and the log index at which they did.
+/// For each merge, by customer hash and revision: the shard that the customer left, and the log
+/// index at which they did.
 type Departures = BTreeMap<(u64, u64), (usize, u64)>;
 
 /// Reads up to `limit` changes after each position of a cursor.

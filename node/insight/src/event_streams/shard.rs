@@ -1,4 +1,5 @@
-//! A stream's requests to the owners of shards. Each function also handles the request when another node forwards it.
+//! A stream's requests to the owners of shards. Each function also handles the request when another
+//! node forwards it.
 
 use crate::exports::shard::at_owner;
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -45,7 +46,8 @@ pub(super) async fn merges(
     .await
 }
 
-/// Every shard's position just before a time, or at its end, and the time since which no event has expired.
+/// Every shard's position just before a time, or at its end, and the time since which no event has
+/// expired.
 pub(super) async fn positions(
     api: &ApiContext,
     call: &CallContext,

@@ -1,4 +1,5 @@
-//! The status of event streams, for the API and for metrics. It comes from the catalog, so every node reports the same.
+//! The status of event streams, for the API and for metrics. It comes from the catalog, so every
+//! node reports the same.
 
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::is_closed;

@@ -17,7 +17,8 @@ use tonic::Status;
 const METRICS_WAIT: Duration = Duration::from_secs(20);
 /// As in path reports, a larger amount is not a number, so that sums cannot overflow.
 const LARGEST_AMOUNT: f64 = 1e20;
-/// A metric warns if more than one in this many of a group's customers are missing. A few erasures and merges are normal.
+/// A metric warns if more than one in this many of a group's customers are missing. A few erasures
+/// and merges are normal.
 const MISSING_ONE_IN: u64 = 20;
 
 /// The metrics of a period: those of its last version.
@@ -45,7 +46,8 @@ pub(super) fn heading(metric: &Metric) -> v1::ExperimentMetric {
     }
 }
 
-/// Adds the results of the experiments' metrics, or the reason that they are unavailable, in time for the call's deadline.
+/// Adds the results of the experiments' metrics, or the reason that they are unavailable, in time
+/// for the call's deadline.
 pub(super) async fn add(
     paths: &PathsService,
     call: &CallContext,
@@ -113,7 +115,8 @@ async fn measure(
     paths.cache.compute(call, work).await
 }
 
-/// The reasons not to rely on a period's metrics. `dropped` is the number of signals that the log had no room for.
+/// The reasons not to rely on a period's metrics. `dropped` is the number of signals that the log
+/// had no room for.
 fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
     let mut found = Vec::new();
     let has_goals = period.groups.iter().any(|group| group.goals > 0);
@@ -251,8 +254,8 @@ fn results(groups: &[v1::ExperimentGroup], counts: &[Counts]) -> Vec<v1::Experim
     groups.iter().zip(counts).map(result).collect()
 }
 
-/// Whether another group has a better mean. The gap need not be significant: amounts vary so much that a real loss takes
-/// far longer to prove than a gain in the goal.
+/// Whether another group has a better mean. The gap need not be significant: amounts vary so much
+/// that a real loss takes far longer to prove than a gain in the goal.
 fn is_behind(metric: &v1::ExperimentMetric, winner: &str) -> bool {
     let own = metric.groups.iter().find(|group| group.group == winner);
     let mut means = metric.groups.iter().filter_map(|group| group.mean);

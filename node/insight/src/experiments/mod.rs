@@ -1,4 +1,5 @@
-//! The Experiments service, which reports on splits from the shards' counters, and on their metrics from history.
+//! The Experiments service, which reports on splits from the shards' counters, and on their metrics
+//! from history.
 
 mod metrics;
 mod register;

@@ -1,5 +1,5 @@
-//! The `Exports` service. An export is a fixed window of every shard's log and a place in it. The client holds both as a
-//! cursor, so an export survives restarts and changes of owner.
+//! The `Exports` service. An export is a fixed window of every shard's log and a place in it. The
+//! client holds both as a cursor, so an export survives restarts and changes of owner.
 
 mod download;
 mod pages;
@@ -48,7 +48,8 @@ impl ExportsService {
             cluster: api.membership.cluster.clone(),
             workspace: workspace.to_owned(),
             selection: Some(selection.clone()),
-            // Users pick the latest version of a row by this time, so it must rise even if the nodes' clocks differ.
+            // Users pick the latest version of a row by this time, so it must rise even if the
+            // nodes' clocks differ.
             exported_at: clock::wall().0.max(previous.exported_at.saturating_add(1)),
             indexes,
         };

@@ -1,4 +1,5 @@
-//! An export's requests to the owners of shards. Each function also handles the request when another node forwards it.
+//! An export's requests to the owners of shards. Each function also handles the request when
+//! another node forwards it.
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::export;

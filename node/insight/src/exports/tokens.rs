@@ -1,4 +1,5 @@
-//! The positions and cursors that clients keep. Users store positions for years, so add fields but never change them.
+//! The positions and cursors that clients keep. Users store positions for years, so add fields but
+//! never change them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -38,7 +39,8 @@ pub(super) struct Cursor {
     settled: Vec<u64>,
     #[prost(message, required, tag = "4")]
     pub place: v1::ExportPlace,
-    /// The feature level at the start, which fixes the columns even if an upgrade finishes before the export does.
+    /// The feature level at the start, which fixes the columns even if an upgrade finishes before
+    /// the export does.
     #[prost(uint32, tag = "5")]
     pub level: u32,
 }

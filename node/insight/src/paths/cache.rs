@@ -60,8 +60,9 @@ impl PathCache {
         }
     }
 
-    /// Returns a table that has what is needed. A new one also takes over the columns of the workspace's other tables
-    /// and gets extra ones, unless a table was refused lately. The others keep answering their own reports until it is loaded.
+    /// Returns a table that has what is needed. A new one also takes over the columns of the
+    /// workspace's other tables and gets extra ones, unless a table was refused lately. The others
+    /// keep answering their own reports until it is loaded.
     pub(super) fn table(
         &self,
         key: &Key,
@@ -131,7 +132,8 @@ impl PathCache {
         all.retain(|(_, table)| table.key.workspace != workspace || !table.has_extras);
     }
 
-    /// Notes that a table did not fit. Reloading it with extra columns would only fail again, or evict another workspace's.
+    /// Notes that a table did not fit. Reloading it with extra columns would only fail again, or
+    /// evict another workspace's.
     fn stop_adding_extras(&self, table: &Table) {
         if table.has_extras {
             let workspace = table.key.workspace.clone();
@@ -171,8 +173,9 @@ impl PathCache {
             .collect()
     }
 
-    /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least recently used first. A
-    /// table that is being read stays, or two reports could evict each other's for ever.
+    /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least
+    /// recently used first. A table that is being read stays, or two reports could evict each
+    /// other's for ever.
     pub(super) fn trim(&self) {
         let mut all = self.tables.lock();
         let is_full = |all: &[(Instant, Arc<Table>)]| {

@@ -1,4 +1,5 @@
-//! Path definitions. They are read from the local catalog replica and changed on the catalog's owner.
+//! Path definitions. They are read from the local catalog replica and changed on the catalog's
+//! owner.
 
 use crate::limits::PATH_DEFINITIONS;
 use sojourn_node_runtime::context::ApiContext;

@@ -1,12 +1,14 @@
-//! Chooses the properties that a table reads before any report needs them, so that a new card seldom reads history again.
-//! They are ordinary columns, so the choice affects only speed and memory.
+//! Chooses the properties that a table reads before any report needs them, so that a new card
+//! seldom reads history again. They are ordinary columns, so the choice affects only speed and
+//! memory.
 
 use super::table::{Column, Needs};
 use crate::limits;
 use sojourn_proto::v1::{ListSignalTypesResponse, SignalField};
 use std::cmp::Reverse;
 
-/// Adds the short properties in the signal catalogue, as far as there is room. Returns whether it added any.
+/// Adds the short properties in the signal catalogue, as far as there is room. Returns whether it
+/// added any.
 pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> bool {
     let reads_history =
         needs.stages || needs.messages || !needs.columns.iter().all(Column::is_constant);
@@ -38,7 +40,8 @@ fn depth(field: &SignalField) -> usize {
     field.path.matches('.').count()
 }
 
-/// Returns a field's name in reports, if its values are short scalars. The path `["Due date"]` has the name `Due date`.
+/// Returns a field's name in reports, if its values are short scalars. The path `["Due date"]` has
+/// the name `Due date`.
 fn name(field: &SignalField) -> Option<String> {
     if matches!(field.kind.as_str(), "list" | "object") || field.example.ends_with('…') {
         return None;

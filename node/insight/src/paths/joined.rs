@@ -15,7 +15,8 @@ struct Home {
     key: v1::Identifier,
 }
 
-/// Replaces the pieces of each customer's signals, or of each execution's stages, with one trace on the customer's shard.
+/// Replaces the pieces of each customer's signals, or of each execution's stages, with one trace on
+/// the customer's shard.
 pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
     let mut homes: HashMap<u64, Home> = HashMap::new();
     for (shard, traces) in shards.iter_mut().enumerate() {
@@ -70,7 +71,8 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
     }
 }
 
-/// The executions that continued on another record than they started on, and the last such record of each.
+/// The executions that continued on another record than they started on, and the last such record
+/// of each.
 fn continued(shards: &[v1::ShardTraces]) -> HashMap<String, Home> {
     let mut pieces = Vec::new();
     for (shard, traces) in shards.iter().enumerate() {
@@ -120,8 +122,8 @@ impl Names {
     }
 }
 
-/// Joins pieces, and returns the trace with the time of its first step. Returns `None` for an execution whose start is
-/// missing, because it was in another version or has expired.
+/// Joins pieces, and returns the trace with the time of its first step. Returns `None` for an
+/// execution whose start is missing, because it was in another version or has expired.
 fn concatenate(
     shards: &mut [v1::ShardTraces],
     names: &mut Names,
@@ -144,7 +146,8 @@ fn concatenate(
         for mut step in steps_with(&piece.trace, with_start) {
             step.activity = names.translate(shards, shard, step.activity, home.shard);
             if is_execution {
-                // Stages keep the order in which they were entered, even if a late signal caused a move.
+                // Stages keep the order in which they were entered, even if a late signal caused a
+                // move.
                 step.time = steps.last().map_or(step.time, |last| last.time.max(step.time));
             }
             steps.push(step);

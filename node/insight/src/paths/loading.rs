@@ -130,7 +130,8 @@ fn too_large(bytes: usize, limit: usize) -> Status {
     errors::with_reason(Code::OutOfRange, "too_large", text)
 }
 
-/// Removes erased customers from a workspace's tables in the background. A table that cannot be refreshed is dropped.
+/// Removes erased customers from a workspace's tables in the background. A table that cannot be
+/// refreshed is dropped.
 pub(super) fn forget(api: &PathsService, workspace: &str) {
     let tables = api.cache.of_workspace(workspace).into_iter();
     for table in tables.filter(|table| table.forget()) {
@@ -145,8 +146,8 @@ pub(super) fn forget(api: &PathsService, workspace: &str) {
 
 /// The customers whom a split counts.
 pub(crate) struct Assigned {
-    /// Each case starts with the assignment and continues with the signals since. Its version is that of the assignment.
-    /// The variables are `group` and the requested expressions.
+    /// Each case starts with the assignment and continues with the signals since. Its version is
+    /// that of the assignment. The variables are `group` and the requested expressions.
     pub log: Log,
     pub missing_shards: Vec<u32>,
     pub dropped: u64,

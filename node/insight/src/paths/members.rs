@@ -1,5 +1,6 @@
-//! The members of the audiences that reports are limited to. Finding them reads every customer, so the reports of a page
-//! share one list, which is read in the background if it takes longer than a request.
+//! The members of the audiences that reports are limited to. Finding them reads every customer, so
+//! the reports of a page share one list, which is read in the background if it takes longer than a
+//! request.
 
 use super::snapshot::Snapshot;
 use super::{PathsService, background};
@@ -20,7 +21,8 @@ use tonic::{Code, Status};
 pub(super) type Members = Arc<HashSet<u64>>;
 type Reading = Shared<BoxFuture<'static, Result<Members, Status>>>;
 
-/// The lists that are being read or are still fresh, by the revision of their audience, which is unique in the cluster.
+/// The lists that are being read or are still fresh, by the revision of their audience, which is
+/// unique in the cluster.
 #[derive(Default)]
 pub struct MemberLists(Mutex<HashMap<u64, Reading>>);
 

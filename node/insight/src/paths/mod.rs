@@ -91,7 +91,8 @@ fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
     Sources::read(variables.iter().map(|(name, text)| (&**name, &**text))).map(drop)
 }
 
-/// Returns the fields that give the start and lifecycle transition of a query's events, if it uses any.
+/// Returns the fields that give the start and lifecycle transition of a query's events, if it uses
+/// any.
 fn keys(query: &Query) -> Option<v1::SignalKeys> {
     let start = query.columns.start.as_ref().or(query.start_key.as_ref());
     let keys = v1::SignalKeys {

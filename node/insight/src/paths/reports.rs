@@ -52,7 +52,8 @@ pub(crate) async fn report(
     answer(api, call, space, prepared, current).await
 }
 
-/// Returns several reports. An invalid one gets an error in its place, and doesn't affect the others.
+/// Returns several reports. An invalid one gets an error in its place, and doesn't affect the
+/// others.
 ///
 /// # Errors
 /// There are too many, one is not allowed, or the paths cannot be read in time.
@@ -107,7 +108,8 @@ pub(crate) async fn reports(
     Ok(v1::PathReportsResponse { results })
 }
 
-/// Checks that the caller may list an audience's members, because a report that is limited to them reveals who they are.
+/// Checks that the caller may list an audience's members, because a report that is limited to them
+/// reveals who they are.
 fn authorize(
     api: &PathsService,
     call: &CallContext,
@@ -235,7 +237,8 @@ async fn prepare(
             );
             return Err(errors::invalid_field("messages", text));
         }
-        // Variables follow signals, so they must not share a column with an email's field of the same name.
+        // Variables follow signals, so they must not share a column with an email's field of the
+        // same name.
         for (name, column) in &mut columns {
             if let Some(text) = query.variables.get(name) {
                 *column = Column::Expression(text.clone());
@@ -255,8 +258,8 @@ async fn prepare(
         exclude: View::exclusion(&query, &columns),
         definition,
     };
-    // Filters on whole paths do not help, because a path that has lost its start seems to begin later.
-    // Attribution also credits touches from before `during`.
+    // Filters on whole paths do not help, because a path that has lost its start seems to begin
+    // later. Attribution also credits touches from before `during`.
     let start = if report.contains("attribution") {
         i64::MIN
     } else {
@@ -281,7 +284,8 @@ pub(crate) fn expiry_warning(api: &ApiContext, space: &str, start: i64) -> Optio
     })
 }
 
-/// Returns the column of each property in a query, by its key. `journey` is set for a report on its stages.
+/// Returns the column of each property in a query, by its key. `journey` is set for a report on its
+/// stages.
 pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(String, Column)> {
     query
         .properties()

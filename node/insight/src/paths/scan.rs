@@ -26,8 +26,8 @@ fn variables(request: &v1::TracesRequest) -> &[String] {
     request.keys.as_ref().map_or(&[], |keys| &keys.variables)
 }
 
-/// Returns all traces as clients see them: joined, and with the values of their variables. Also returns the shards
-/// without an owner.
+/// Returns all traces as clients see them: joined, and with the values of their variables. Also
+/// returns the shards without an owner.
 pub(super) async fn whole(
     api: &ApiContext,
     call: &CallContext,
@@ -100,7 +100,8 @@ fn page(
         Some(wanted) => read(wanted)?,
         None => traces(&request, read)?,
     }];
-    // Nodes of earlier releases expect values rather than their changes, and clients need no more unless traces are joined.
+    // Nodes of earlier releases expect values rather than their changes, and clients need no more
+    // unless traces are joined.
     if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {
         values::resolve(&mut shards, variables(&request).len());
     }

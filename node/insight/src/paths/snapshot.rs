@@ -70,8 +70,8 @@ impl Snapshot {
         Snapshot { log, views: Recent(Mutex::default()), reports: Recent(Mutex::default()) }
     }
 
-    /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the reports, which still
-    /// hold, so that this log and its views can be freed first.
+    /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the
+    /// reports, which still hold, so that this log and its views can be freed first.
     pub fn widener(&self) -> impl FnOnce(Log) -> Snapshot + use<> {
         let reports = Recent(Mutex::new(self.reports.0.lock().clone()));
         move |log| Snapshot { reports, ..Snapshot::new(log) }
@@ -121,7 +121,8 @@ impl Snapshot {
         report.clone()
     }
 
-    /// Warns about properties in `exclude` that nothing has. Reports cannot, because they see only the remaining events.
+    /// Warns about properties in `exclude` that nothing has. Reports cannot, because they see only
+    /// the remaining events.
     fn unknown_exclusions(&self, view: &View) -> Vec<Value> {
         let (exclude, columns) = &view.exclude;
         let each = exclude.iter().flat_map(|one| {

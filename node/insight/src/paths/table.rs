@@ -1,5 +1,6 @@
-//! The event table: a node's copy of a workspace's events, from which it builds the logs that reports read. It is brought
-//! up to date by reading only the customers who changed. Decision record 19 explains the design.
+//! The event table: a node's copy of a workspace's events, from which it builds the logs that
+//! reports read. It is brought up to date by reading only the customers who changed. Decision
+//! record 19 explains the design.
 
 mod customers;
 mod fallback;
@@ -131,8 +132,8 @@ impl Table {
         self.logs.drop_unused();
     }
 
-    /// Brings the table up to date and returns the logs. If that takes longer than the call may, it continues in the
-    /// background.
+    /// Brings the table up to date and returns the logs. If that takes longer than the call may, it
+    /// continues in the background.
     pub async fn refresh(
         self: &Arc<Self>,
         api: &PathsService,
@@ -165,7 +166,8 @@ impl Table {
         refreshed.unwrap_or_else(|_| Err(self.preparing().into()))
     }
 
-    /// Drops a table that cannot be read, so that reports that need less of it get one of their own.
+    /// Drops a table that cannot be read, so that reports that need less of it get one of their
+    /// own.
     fn give_up(self: &Arc<Self>, api: &PathsService, failure: &Failure) {
         match failure {
             Failure::NoRows => api.cache.remove(self),
@@ -175,13 +177,14 @@ impl Table {
         }
     }
 
-    /// Notes an erasure. Returns whether the caller must [`Self::scrub`] the table, which is unnecessary while an earlier
-    /// scrub has yet to start.
+    /// Notes an erasure. Returns whether the caller must [`Self::scrub`] the table, which is
+    /// unnecessary while an earlier scrub has yet to start.
     pub fn forget(&self) -> bool {
         !self.awaits_scrub.swap(true, Relaxed)
     }
 
-    /// Removes what is left of erased customers. Returns whether that succeeded, which needs all shards.
+    /// Removes what is left of erased customers. Returns whether that succeeded, which needs all
+    /// shards.
     pub async fn scrub(self: &Arc<Self>, api: &PathsService, call: CallContext) -> bool {
         let state = self.state.clone().lock_owned().await;
         self.awaits_scrub.store(false, Relaxed);

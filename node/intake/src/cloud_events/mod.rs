@@ -1,6 +1,7 @@
 //! `POST /events`: accepts CloudEvents 1.0 over HTTP in binary, structured and batch mode.
 //!
-//! Events stay unparsed text until they are converted one at a time, which keeps large numbers exact and memory bounded.
+//! Events stay unparsed text until they are converted one at a time, which keeps large numbers
+//! exact and memory bounded.
 
 mod register;
 
@@ -65,8 +66,8 @@ fn own_source(state: &AccessState, caller: &Caller) -> Option<String> {
     })
 }
 
-/// Replaces an event's source, so that one application cannot make another's events look like duplicates. The original
-/// source becomes part of the ID, because IDs are unique only within it.
+/// Replaces an event's source, so that one application cannot make another's events look like
+/// duplicates. The original source becomes part of the ID, because IDs are unique only within it.
 fn attribute_to(source: Option<&str>, mut signal: v1::Signal) -> v1::Signal {
     if let Some(source) = source {
         let original = std::mem::replace(&mut signal.source, source.to_owned());
@@ -209,7 +210,8 @@ fn binary(headers: &HeaderMap, body: &[u8]) -> Result<Box<RawValue>, Refusal> {
     to_raw_value(&event).map_err(not_json)
 }
 
-/// Unescapes a header value that is one quoted string (RFC 9110, 5.6.4), and returns any other value unchanged.
+/// Unescapes a header value that is one quoted string (RFC 9110, 5.6.4), and returns any other
+/// value unchanged.
 fn unquote(value: &str) -> String {
     let unquoted = || {
         let mut chars = value.strip_prefix('"')?.chars();
@@ -225,7 +227,8 @@ fn unquote(value: &str) -> String {
     unquoted().unwrap_or_else(|| value.to_owned())
 }
 
-/// Decodes one round of percent-encoding (HTTP binding, 3.1.3.2). A `%` that starts no valid code is kept.
+/// Decodes one round of percent-encoding (HTTP binding, 3.1.3.2). A `%` that starts no valid code
+/// is kept.
 fn percent_decode(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len());
@@ -246,7 +249,8 @@ fn percent_decode(text: &str) -> String {
     String::from_utf8(out).unwrap_or_else(|_| text.to_owned())
 }
 
-/// Handles the CloudEvents webhook validation handshake. Any origin and any requested rate are accepted.
+/// Handles the CloudEvents webhook validation handshake. Any origin and any requested rate are
+/// accepted.
 pub async fn may_send(headers: HeaderMap) -> Response {
     let asked = |name: &str| headers.get(name).cloned();
     let mut response = Response::default();

@@ -1,4 +1,5 @@
-//! Works out, without changing anything, what importing one customer would do. The preview and the import both use it.
+//! Works out, without changing anything, what importing one customer would do. The preview and the
+//! import both use it.
 
 use sojourn_engine::audience::caught_up;
 use sojourn_engine::catalog::address::normalize;
@@ -26,7 +27,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-/// How much later than its date an opt-out may have happened. Files give days without times, and times without zones.
+/// How much later than its date an opt-out may have happened. Files give days without times, and
+/// times without zones.
 const DATE_MARGIN: Span = Span::from_seconds(2 * 86_400);
 const ERASED: &str =
     "this customer was erased; if they have come back, send a signal for them first";
@@ -115,7 +117,8 @@ pub(super) fn opt_outs(
     result
 }
 
-/// Repeats a customer's own opt-out for their email address, unless their consent is only blank or pending.
+/// Repeats a customer's own opt-out for their email address, unless their consent is only blank or
+/// pending.
 pub(super) fn list_email(row: &mut v1::ImportedCustomer) {
     let email = row.identifiers.iter().find(|given| given.name == EMAIL);
     let own = row
@@ -129,7 +132,8 @@ pub(super) fn list_email(row: &mut v1::ImportedCustomer) {
     }
 }
 
-/// Whether someone with one of a row's identifiers was erased on request, which an old export must not undo.
+/// Whether someone with one of a row's identifiers was erased on request, which an old export must
+/// not undo.
 fn was_erased(api: &ApiContext, space: &str, row: &v1::ImportedCustomer) -> bool {
     let state = api.catalog.state();
     let is_requested = |erasure: stored::Erasure| {
@@ -178,7 +182,8 @@ pub(super) fn assess(
         Ok(result)
     };
     if known.is_none() && was_erased(api, workspace, row) {
-        // A signal could create a record, so the opt-out goes to the suppression list, which keeps only a hash.
+        // A signal could create a record, so the opt-out goes to the suppression list, which keeps
+        // only a hash.
         let mut by_address = row.clone();
         list_email(&mut by_address);
         by_address.opt_outs.retain(|opt_out| !opt_out.address.is_empty());

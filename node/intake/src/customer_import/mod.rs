@@ -1,5 +1,6 @@
-//! Imports customers. A contact is a state rather than an event, so each row is compared with its customer's record, and
-//! becomes a signal with a fresh ID that sets its values. Deduplication therefore never drops a change.
+//! Imports customers. A contact is a state rather than an event, so each row is compared with its
+//! customer's record, and becomes a signal with a fresh ID that sets its values. Deduplication
+//! therefore never drops a change.
 
 mod assess;
 mod register;
@@ -77,14 +78,16 @@ impl ImportService {
         }
         let mut results = self.assess(call, space, rows).await?;
         if !request.dry_run {
-            // Addresses come first: once a customer exists, a repeated request would skip their `only_if_new` entries.
+            // Addresses come first: once a customer exists, a repeated request would skip their
+            // `only_if_new` entries.
             self.suppress(&call, space, &results).await?;
             self.send(call, space, started, rows, &mut results).await?;
         }
         Ok(v1::ImportCustomersResponse { results })
     }
 
-    /// Adds the email address to a customer's opt-out if signals may know the same person under an unlinked key.
+    /// Adds the email address to a customer's opt-out if signals may know the same person under an
+    /// unlinked key.
     async fn cover_other_keys(&self, space: &str, rows: &mut [v1::ImportedCustomer]) {
         if rows.iter().all(|row| row.opt_outs.is_empty()) {
             return;
@@ -104,7 +107,8 @@ impl ImportService {
         }
     }
 
-    /// Works out each row's result, and gives a rejected row the key of the record that needs its opt-out.
+    /// Works out each row's result, and gives a rejected row the key of the record that needs its
+    /// opt-out.
     async fn assess(
         &self,
         call: CallContext,
@@ -148,7 +152,8 @@ impl ImportService {
         for (index, result) in try_join_all(Vec::from_iter(parts)).await?.into_iter().flatten() {
             results[index] = result;
         }
-        // Two rows for one customer would take turns to win, each time that the request is repeated.
+        // Two rows for one customer would take turns to win, each time that the request is
+        // repeated.
         for index in repeats {
             let result = &mut results[index];
             result.date_entries.clear();
@@ -185,7 +190,8 @@ impl ImportService {
             Err(why) => return Ok(Err(why)),
         };
         for (rank, identifier) in linked.iter().enumerate() {
-            // Whoever has another value of a stronger identifier is a different person, who only shares this one.
+            // Whoever has another value of a stronger identifier is a different person, who only
+            // shares this one.
             let is_rival =
                 |owned: &Identifier| linked[..rank].iter().any(|own| own.name == owned.name);
             if let Some(customer) = resolve(&self.api, call, space, identifier).await?
@@ -250,8 +256,9 @@ impl ImportService {
         Ok(())
     }
 
-    /// Sends the signals, and corrects the results of those that fail. An unchanged row has one too: it keeps an older
-    /// signal from overwriting its values, and counts as activity for retention.
+    /// Sends the signals, and corrects the results of those that fail. An unchanged row has one
+    /// too: it keeps an older signal from overwriting its values, and counts as activity for
+    /// retention.
     async fn send(
         &self,
         call: CallContext,

@@ -1,4 +1,5 @@
-//! Sends the events of a request to their customers, and records what became of each. Hooks and write keys share this.
+//! Sends the events of a request to their customers, and records what became of each. Hooks and
+//! write keys share this.
 
 use super::opt_outs::{self, Arrival, Numbered, Recorder, Unrecorded};
 use super::people::people;
@@ -25,7 +26,8 @@ use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 use tonic::Status;
 
-/// How long identical requests without an ID or time count as retries of one event, in microseconds.
+/// How long identical requests without an ID or time count as retries of one event, in
+/// microseconds.
 const RETRY_WINDOW: i64 = 600_000_000;
 /// Bytes of the signals that are sent together. With one more signal, they still fit in a batch.
 const CHUNK_BYTES: usize = limits::BATCH_BYTES / 2;
@@ -86,7 +88,8 @@ impl From<Unreadable> for Refusal {
     }
 }
 
-/// Refuses an unknown token. Senders give up after that, so a node that may not know the hook yet asks for a retry.
+/// Refuses an unknown token. Senders give up after that, so a node that may not know the hook yet
+/// asks for a retry.
 pub fn unknown(api: &HooksService, status: StatusCode, why: &str) -> Refusal {
     match readiness::of_node(api) {
         Ok(()) if !api.catalog.group().is_current() => {
@@ -128,8 +131,8 @@ pub async fn decode<T: Send + 'static>(
     .await
 }
 
-/// Drops the events without an ID of their own from a request that will get 413. Its sender may split it or repeat it for
-/// days, and they would then count as new events.
+/// Drops the events without an ID of their own from a request that will get 413. Its sender may
+/// split it or repeat it for days, and they would then count as new events.
 fn hold_back_unidentified(items: &mut Items) {
     if items.items.iter().all(|item| item.exceeded.is_none()) {
         return;
@@ -260,8 +263,8 @@ impl Intake {
         Unrecorded { backlog: &self.api.backlog, hook: &self.hook, opt_outs }
     }
 
-    /// Records the opt-outs and sends the events in order. `is_hashed` says that their fallback ID is only a hash of the
-    /// request.
+    /// Records the opt-outs and sends the events in order. `is_hashed` says that their fallback ID
+    /// is only a hash of the request.
     ///
     /// # Errors
     /// The request exceeds the hook's rate. Its opt-outs are recorded anyway.
@@ -271,12 +274,14 @@ impl Intake {
         self.process(items, is_hashed, admitted, clock::wall().0).await
     }
 
-    /// Like [`Intake::deliver`], for dropped events that have been given a time. The rate limit does not apply.
+    /// Like [`Intake::deliver`], for dropped events that have been given a time. The rate limit
+    /// does not apply.
     pub(super) async fn replay(&self, items: Items) -> Result<Delivered, Refusal> {
         self.process(items, false, Ok(()), self.arrived_at).await
     }
 
-    /// Gives opt-outs the time that they had in an unacknowledged attempt, and returns whether there was one.
+    /// Gives opt-outs the time that they had in an unacknowledged attempt, and returns whether
+    /// there was one.
     fn resume(&self, opt_outs: &mut [Numbered], items: &Items, is_hashed: bool, now: i64) -> bool {
         let mut is_retry = false;
         for (index, opt_out) in opt_outs {
@@ -286,7 +291,8 @@ impl Intake {
             is_retry = true;
             let event = items.items[*index].event.as_ref();
             let has_id = event.is_ok_and(|event| !(is_hashed && event.has_fallback_id));
-            // Without an ID, this may be a second opt-out, which must override any consent given since the first.
+            // Without an ID, this may be a second opt-out, which must override any consent given
+            // since the first.
             if has_id || now.saturating_sub(first) < RETRY_WINDOW {
                 opt_out.time = Some(first);
             }
@@ -327,7 +333,8 @@ impl Intake {
 
         // The retries that a search causes must not count as new events, however late they come.
         let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
-        // After the window, such an event may nevertheless be new, so its opt-out is recorded even if it is a duplicate.
+        // After the window, such an event may nevertheless be new, so its opt-out is recorded even
+        // if it is a duplicate.
         let is_unsure = Vec::from_iter(items.items.iter().map(|item| {
             let event = item.event.as_ref();
             is_hashed
@@ -347,7 +354,8 @@ impl Intake {
             !results[*index].is_settled() || (is_unsure[*index] && is_late)
         });
         in_signals.record(&mut recorder).await;
-        // An event that only shares its ID with an earlier one is not a retry, and its opt-outs take effect now.
+        // An event that only shares its ID with an earlier one is not a retry, and its opt-outs
+        // take effect now.
         let backdated = as_new.into_iter().zip(&all).filter_map(|(new, (index, kept))| {
             (new.1.time != kept.time && results[*index].outcome == Outcome::Conflict).then_some(new)
         });
@@ -385,8 +393,9 @@ impl Intake {
         Ok(delivered)
     }
 
-    /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`. With `may_repeat`, those that have
-    /// neither an ID nor a time count as new after [`RETRY_WINDOW`]. Also returns when each duplicate was first seen.
+    /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`. With
+    /// `may_repeat`, those that have neither an ID nor a time count as new after [`RETRY_WINDOW`].
+    /// Also returns when each duplicate was first seen.
     async fn send_events(
         &self,
         items: Items,
@@ -439,8 +448,8 @@ impl Intake {
         (Delivered { results, is_batch }, first_seen)
     }
 
-    /// Like [`Intake::send`], except that the `repeatable` ones among the signals, which have neither an ID nor a time of
-    /// their own, count as new events once [`RETRY_WINDOW`] has passed.
+    /// Like [`Intake::send`], except that the `repeatable` ones among the signals, which have
+    /// neither an ID nor a time of their own, count as new events once [`RETRY_WINDOW`] has passed.
     pub(super) async fn send_all(
         &self,
         signals: Vec<(usize, v1::Signal)>,
@@ -465,7 +474,8 @@ impl Intake {
         first_seen
     }
 
-    /// Sends signals until one is deferred. Returns, for each duplicate, when its ID was first seen.
+    /// Sends signals until one is deferred. Returns, for each duplicate, when its ID was first
+    /// seen.
     async fn send(
         &self,
         signals: Vec<(usize, v1::Signal)>,

@@ -1,4 +1,5 @@
-//! Each hook's state on the receiving node, in memory: its parsed document, rate limit, counts and recent deliveries.
+//! Each hook's state on the receiving node, in memory: its parsed document, rate limit, counts and
+//! recent deliveries.
 
 use parking_lot::Mutex;
 use sojourn_engine::catalog::Hooks;
@@ -20,7 +21,8 @@ pub const BODY_BYTES: usize = 4 << 10;
 const RATE: f64 = 100.0;
 /// The same for a browser's write key.
 const BROWSER_KEY_RATE: f64 = 1_000.0;
-/// The same for verified requests and a server's write key. Segment's Node library gives up after about 30 attempts.
+/// The same for verified requests and a server's write key. Segment's Node library gives up after
+/// about 30 attempts.
 const VERIFIED_RATE: f64 = 10_000.0;
 /// Requests that a node decodes at the same time. A decoded body can be far larger than its text.
 const DECODERS: usize = 4;
@@ -33,7 +35,8 @@ const ERASED: &str = "details removed because a customer was erased";
 pub enum Outcome {
     /// The event became a signal.
     Accepted,
-    /// The signal was not stored, because its customer is unknown and no journey or path definition uses its type.
+    /// The signal was not stored, because its customer is unknown and no journey or path definition
+    /// uses its type.
     Unused,
     /// The event is kept until its record's customer is known.
     Waiting,
@@ -88,7 +91,8 @@ pub fn counts_to_proto(counts: &Counts) -> Vec<HookCount> {
 pub struct Documents {
     /// The stored one.
     pub own: Definition,
-    /// The current version of the preset that it came from, if that differs. It decides which events are opt-outs.
+    /// The current version of the preset that it came from, if that differs. It decides which
+    /// events are opt-outs.
     pub newer: Option<Definition>,
 }
 
@@ -154,8 +158,8 @@ impl Deliveries {
         action(self.hooks.lock().entry(key).or_default())
     }
 
-    /// Counts a request's signals against the hook's rate. A batch larger than the rate is admitted, and delays the
-    /// requests after it.
+    /// Counts a request's signals against the hook's rate. A batch larger than the rate is
+    /// admitted, and delays the requests after it.
     ///
     /// # Errors
     /// The seconds after which the sender should try again.
@@ -276,8 +280,8 @@ impl Deliveries {
         hooks.retain(|(workspace, name), _| existing.get(workspace, name).is_some());
     }
 
-    /// Removes everything that senders wrote from a workspace's deliveries. A rejected body cannot be attributed to a
-    /// customer, so an erasure covers all of them.
+    /// Removes everything that senders wrote from a workspace's deliveries. A rejected body cannot
+    /// be attributed to a customer, so an erasure covers all of them.
     pub fn erase(&self, workspace: &str) {
         let mut hooks = self.hooks.lock();
         for (_, state) in hooks.iter_mut().filter(|(key, _)| key.0 == workspace) {

@@ -1,6 +1,8 @@
-//! Adds the bounces and complaints that a provider reports to the message records. The address is already suppressed by then.
+//! Adds the bounces and complaints that a provider reports to the message records. The address is
+//! already suppressed by then.
 //!
-//! As with opt-outs, a request is acknowledged only once its reports are stored, and the node keeps trying by itself.
+//! As with opt-outs, a request is acknowledged only once its reports are stored, and the node keeps
+//! trying by itself.
 
 use super::HooksService;
 use super::opt_outs::Numbered;
@@ -47,7 +49,8 @@ const NOTE_CHARS: usize = 200;
 /// How long after an email it can bounce, or cause a complaint.
 const BOUNCES_WITHIN: Span = Span::from_seconds(7 * 86_400);
 const COMPLAINTS_WITHIN: Span = Span::from_seconds(90 * 86_400);
-/// How much a provider's time may lag, because it is rounded down to seconds and comes from another clock.
+/// How much a provider's time may lag, because it is rounded down to seconds and comes from another
+/// clock.
 const CLOCK_MARGIN: Span = Span::from_seconds(2);
 /// How long after the relay accepted an email that may be recorded.
 const RECORDING_MARGIN: Span = Span::from_seconds(60);
@@ -80,8 +83,8 @@ struct Report {
     opt_out: OptOut,
 }
 
-/// Starts recording a request's bounces and complaints, which continues even if the result is not awaited. The result has the
-/// positions of the events that the sender must deliver again.
+/// Starts recording a request's bounces and complaints, which continues even if the result is not
+/// awaited. The result has the positions of the events that the sender must deliver again.
 pub(super) fn start(
     service: &HooksService,
     hook: &CatalogHook,
@@ -199,7 +202,8 @@ impl Report {
         self.opt_out.message_ids.contains(&message_id(key))
     }
 
-    /// Whether the report can be about a message, provided that it was sent. A report with a `Message-ID` fits no other email.
+    /// Whether the report can be about a message, provided that it was sent. A report with a
+    /// `Message-ID` fits no other email.
     fn fits(&self, message: &MessageRecord) -> bool {
         let within = if self.is_complaint { COMPLAINTS_WITHIN } else { BOUNCES_WITHIN };
         let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
@@ -239,8 +243,9 @@ impl Report {
         }
     }
 
-    /// Finds the email that the report names, or else the latest that fits. In that case, a bounce also covers its copies for
-    /// other customers who share the address, unless one of them was opened: then it is about mail that another system sent.
+    /// Finds the email that the report names, or else the latest that fits. In that case, a bounce
+    /// also covers its copies for other customers who share the address, unless one of them was
+    /// opened: then it is about mail that another system sent.
     async fn emails(
         &self,
         api: &Arc<ApiContext>,
@@ -334,7 +339,8 @@ impl Report {
         Ok(found)
     }
 
-    /// Whether a report without an email raises the common signal. Providers repeat reports, sometimes with another time.
+    /// Whether a report without an email raises the common signal. Providers repeat reports,
+    /// sometimes with another time.
     async fn is_news(&self, api: &Arc<ApiContext>, workspace: &str) -> Result<bool, Status> {
         let is_wanted = self.opt_out.raises_signal && !self.is_about_staff(api, workspace);
         let Some(key) = self.keys().into_iter().next().filter(|_| is_wanted) else {
@@ -383,7 +389,8 @@ impl Report {
         signals
     }
 
-    /// Records the report. Repeating this is safe, because the signals' IDs come from the email or the day.
+    /// Records the report. Repeating this is safe, because the signals' IDs come from the email or
+    /// the day.
     async fn record(
         &self,
         api: &Arc<ApiContext>,
@@ -416,7 +423,8 @@ impl Report {
                 Reply::Receipt(_) => continue,
                 other => errors::status_of(other),
             };
-            // The customer has been erased, or the provider has reported the same thing in other words.
+            // The customer has been erased, or the provider has reported the same thing in other
+            // words.
             if !matches!(status.code(), Code::FailedPrecondition | Code::AlreadyExists) {
                 return Err(status);
             }

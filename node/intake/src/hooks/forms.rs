@@ -75,7 +75,8 @@ async fn receive(
     (CORS, response).into_response()
 }
 
-/// Sends a submission's signal, and returns the next page. The visitor learns nothing about the customer.
+/// Sends a submission's signal, and returns the next page. The visitor learns nothing about the
+/// customer.
 async fn submit(
     intake: &Intake,
     connection: &Connection,

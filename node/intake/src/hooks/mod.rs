@@ -93,7 +93,8 @@ async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await.map_err(|error| Status::internal(error.to_string()))?
 }
 
-/// A new hook starts at a random generation, so that it does not revive the token of a deleted hook of the same name.
+/// A new hook starts at a random generation, so that it does not revive the token of a deleted hook
+/// of the same name.
 fn first_generation() -> Result<u32, Status> {
     let random = ring::rand::generate::<[u8; 4]>(&ring::rand::SystemRandom::new())
         .map_err(|_| Status::internal("the system has no source of randomness"))?;
@@ -157,7 +158,8 @@ impl HooksService {
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
     }
 
-    /// `person` merges customers despite conflicts, so adding or changing it needs the same permission as a manual merge.
+    /// `person` merges customers despite conflicts, so adding or changing it needs the same
+    /// permission as a manual merge.
     pub(super) async fn authorize_merges(
         &self,
         call: &CallContext,

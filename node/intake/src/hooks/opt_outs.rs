@@ -1,5 +1,5 @@
-//! Records the opt-outs, complaints and bounces that hooks receive. No rate limit or quota applies to them, and every step
-//! is safe to repeat.
+//! Records the opt-outs, complaints and bounces that hooks receive. No rate limit or quota applies
+//! to them, and every step is safe to repeat.
 
 mod absent;
 mod consent;
@@ -81,7 +81,8 @@ fn identifies_person(identifier: &v1::Identifier) -> bool {
     !sojourn_journey::customers::address::ADDRESSES.contains(&identifier.name.as_str())
 }
 
-/// Removes the opt-outs from a request. One without an address gets any that another event gives for its customer.
+/// Removes the opt-outs from a request. One without an address gets any that another event gives
+/// for its customer.
 pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Numbered> {
     let mut all = Vec::new();
     for (index, item) in items.items.iter_mut().enumerate() {
@@ -99,7 +100,8 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
                         && (!is_bounce || arrival.time.min(now) <= time)
                 });
                 if let Some(latest) = own.max_by_key(|arrival| arrival.time) {
-                    // Only one address bounced, but an opt-out also covers those that the customer had before.
+                    // Only one address bounced, but an opt-out also covers those that the customer
+                    // had before.
                     if !is_bounce {
                         opt_out.time = Some(time);
                         let mut own = opt_out.clone();
@@ -122,7 +124,8 @@ pub(super) struct Recorder<'a> {
     hook: &'a CatalogHook,
     searched: &'a Searched,
     search_until: Instant,
-    /// The positions of the events whose search ran out of time. Their sender must deliver them again.
+    /// The positions of the events whose search ran out of time. Their sender must deliver them
+    /// again.
     pub searching: Vec<usize>,
     /// Warnings, with the position of their event.
     pub notes: Vec<(usize, String)>,
@@ -147,7 +150,8 @@ impl<'a> Recorder<'a> {
         result.map_err(|status| self.failure = Some(status)).ok()
     }
 
-    /// Lists the addresses, and unsubscribes the customers. Returns the opt-outs that need another attempt.
+    /// Lists the addresses, and unsubscribes the customers. Returns the opt-outs that need another
+    /// attempt.
     async fn record(&mut self, opt_outs: &[Numbered], sender_waits: bool) -> Vec<Numbered> {
         if opt_outs.is_empty() || require_open(self.api, &self.hook.workspace).is_err() {
             return Vec::new();
@@ -192,7 +196,8 @@ impl<'a> Recorder<'a> {
         all
     }
 
-    /// Applies opt-outs to the results of their earlier searches, and returns those that still need a search.
+    /// Applies opt-outs to the results of their earlier searches, and returns those that still need
+    /// a search.
     async fn reuse_searches<'o>(&mut self, opt_outs: Vec<&'o Numbered>) -> Vec<&'o Numbered> {
         let mut known = Vec::new();
         let mut unknown = Vec::new();
@@ -226,7 +231,8 @@ impl<'a> Recorder<'a> {
         self.notes.push((*index, note));
     }
 
-    /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran out of time.
+    /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran
+    /// out of time.
     async fn search_all(&mut self, opt_outs: &[&Numbered], sender_waits: bool) -> Vec<Numbered> {
         let mut unfinished = Vec::new();
         let mut failed = Vec::new();

@@ -1,6 +1,8 @@
-//! Keeps a person one customer, with the right address, when their ID or address changes in the sending application.
+//! Keeps a person one customer, with the right address, when their ID or address changes in the
+//! sending application.
 //!
-//! Every step is safe to repeat, and the result does not depend on the order in which events arrive.
+//! Every step is safe to repeat, and the result does not depend on the order in which events
+//! arrive.
 
 use super::deliver::Intake;
 use super::opt_outs::Arrival;
@@ -25,7 +27,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
 const LOOKUPS: usize = 32;
-/// The time of a copied address of unknown age. It replaces other such copies, but never a dated address.
+/// The time of a copied address of unknown age. It replaces other such copies, but never a dated
+/// address.
 const UNKNOWN_AGE: i64 = UNDATED.0 + 1;
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
@@ -65,8 +68,8 @@ impl Intake {
         view.identity(&self.hook.workspace).cloned().unwrap_or_default()
     }
 
-    /// Makes the merges that a request's events imply, and dates their addresses. Returns the addresses that have come to
-    /// belong to another ID, whose opt-out they must inherit.
+    /// Makes the merges that a request's events imply, and dates their addresses. Returns the
+    /// addresses that have come to belong to another ID, whose opt-out they must inherit.
     pub(super) async fn follow_people(&self, items: &mut Items) -> Result<Vec<Arrival>, Status> {
         if people(items).next().is_none() {
             return Ok(Vec::new());
@@ -94,7 +97,8 @@ impl Intake {
         Ok(arrivals)
     }
 
-    /// Follows an address again after its signal has met a conflict, which an event that arrived with it may have caused.
+    /// Follows an address again after its signal has met a conflict, which an event that arrived
+    /// with it may have caused.
     pub(super) async fn follow_again(&self, mut event: Event) -> Result<(), Status> {
         let settings = self.identity();
         let follower = Follower::new(self, &settings, &mut event);
@@ -131,7 +135,8 @@ impl<'a> Follower<'a> {
         Ok(found.unwrap_or_else(|| Customer::new(key.clone())))
     }
 
-    /// Whether the event predates the erasure of one of its identifiers. A merge would then bring that person back.
+    /// Whether the event predates the erasure of one of its identifiers. A merge would then bring
+    /// that person back.
     fn predates_erasure(&self) -> bool {
         let (state, address) = (self.intake.api.catalog.state(), address_of(&self.event.signal));
         self.person.same.iter().chain(&self.person.duplicates).chain(&address).any(|id| {
@@ -215,7 +220,8 @@ impl<'a> Follower<'a> {
         Ok(each.map(|address| Arrival::at(index, &id, address, i64::MAX)).collect())
     }
 
-    /// Gives the event's customer the addresses of those who cannot be merged with them, so that an opt-out finds them.
+    /// Gives the event's customer the addresses of those who cannot be merged with them, so that an
+    /// opt-out finds them.
     fn carry(&mut self, addresses: &[String]) {
         let signal = &mut self.event.signal;
         let Some(kept) = addresses.last().filter(|_| address_of(signal).is_none()) else {
@@ -231,8 +237,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Joins the customers of the event's ID and address where the signal alone would leave one person split, and says
-    /// from when the address counts.
+    /// Joins the customers of the event's ID and address where the signal alone would leave one
+    /// person split, and says from when the address counts.
     async fn follow_address(&mut self) -> Result<(), Status> {
         let settings = self.settings;
         let id = self.person.id.clone();
@@ -269,7 +275,8 @@ impl<'a> Follower<'a> {
             }
         }
         let signal = &self.event.signal;
-        // A stronger application, such as a CRM, may have replaced the address that this one still has.
+        // A stronger application, such as a CRM, may have replaced the address that this one still
+        // has.
         let is_outranked =
             is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
         let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
@@ -284,11 +291,13 @@ impl<'a> Follower<'a> {
         Ok(())
     }
 
-    /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a copy with the same time.
+    /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a
+    /// copy with the same time.
     fn copy_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
         let origin = self.address_origin(customer);
         match self.person.as_of {
-            // The date orders this application's addresses, but it may not have heard of a change made elsewhere.
+            // The date orders this application's addresses, but it may not have heard of a change
+            // made elsewhere.
             Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
             _ if is_known => None,
             Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
@@ -297,7 +306,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// The type of record that supplied the customer's current address, if it came through this hook.
+    /// The type of record that supplied the customer's current address, if it came through this
+    /// hook.
     fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
         let current = Identifier::new(EMAIL, &customer.address(EMAIL)?).ok()?;
         let linked = if current == customer.key { &self.person.id } else { &current };

@@ -256,7 +256,8 @@ async fn with_document(
     .await
 }
 
-/// A handshake echoes its request, so browsers must not treat the response as a page of this origin.
+/// A handshake echoes its request, so browsers must not treat the response as a page of this
+/// origin.
 fn custom(reply: Reply) -> Response {
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::OK);
     let headers = [

@@ -1,4 +1,5 @@
-//! Routes events by record: stores the links in a request, and sends its other events to their records' customers.
+//! Routes events by record: stores the links in a request, and sends its other events to their
+//! records' customers.
 
 mod owner;
 mod waiting;
@@ -57,8 +58,9 @@ pub(super) fn key(record: &Record) -> axum::body::Bytes {
     axum::body::Bytes::copy_from_slice(&digest[..16])
 }
 
-/// The identifier that decides a signal's customer. Only that one is stored: a signal with a single identifier links
-/// nothing, and does not bring back an address that the customer has replaced since.
+/// The identifier that decides a signal's customer. Only that one is stored: a signal with a single
+/// identifier links nothing, and does not bring back an address that the customer has replaced
+/// since.
 fn customer_key(identity: Option<&Settings>, sent: &[v1::Identifier]) -> Option<v1::Identifier> {
     let valid: Vec<Identifier> = sent
         .iter()
@@ -83,7 +85,8 @@ fn take_part<T>(items: &mut Vec<T>, size: impl Fn(&T) -> usize) -> Vec<T> {
 }
 
 impl RecordEvents {
-    /// Notes an event's records. `is_repeatable` says that it has neither an ID nor a time of its own.
+    /// Notes an event's records. `is_repeatable` says that it has neither an ID nor a time of its
+    /// own.
     pub fn add(&mut self, index: usize, event: &Event, arrived_at: i64, is_repeatable: bool) {
         if !event.links.is_empty() {
             self.linking.push(Linking {
@@ -107,7 +110,8 @@ impl RecordEvents {
                 at: arrived_at,
                 reason: format!("{about} has not been determined"),
                 signal: Some(signal),
-                // Many deals have no contact, and their events would displace those that were really lost.
+                // Many deals have no contact, and their events would displace those that were
+                // really lost.
                 is_disposable: is_copy,
                 records: about.records.iter().map(key).collect(),
                 gives: about.gives.iter().map(key).collect(),
@@ -127,8 +131,9 @@ impl Intake {
         }
     }
 
-    /// Stores a request's links, and then routes its events. Call it once the events that name their customer have been
-    /// sent. `first_seen` has the time at which each duplicate among those first arrived.
+    /// Stores a request's links, and then routes its events. Call it once the events that name
+    /// their customer have been sent. `first_seen` has the time at which each duplicate among those
+    /// first arrived.
     pub(super) async fn route(
         &self,
         events: RecordEvents,
@@ -143,7 +148,8 @@ impl Intake {
         }
         let mut places = Vec::new();
         let mut events = Vec::new();
-        // The sender will repeat the request, and a link that is still missing could change where these go.
+        // The sender will repeat the request, and a link that is still missing could change where
+        // these go.
         let is_interrupted = results.iter().any(EventResult::asks_for_retry);
         for one in unrouted.into_iter().filter(|_| !is_interrupted) {
             let result = &mut results[one.index];
@@ -228,8 +234,9 @@ impl Intake {
         Ok(self.send_routed(&routed, &are_repeatable).await)
     }
 
-    /// Sends each event to the customers of its links, and returns one result for each. `are_repeatable` marks those
-    /// that have just arrived and have neither an ID nor a time of their own.
+    /// Sends each event to the customers of its links, and returns one result for each.
+    /// `are_repeatable` marks those that have just arrived and have neither an ID nor a time of
+    /// their own.
     pub(super) async fn send_routed(
         &self,
         events: &[Routed],

@@ -25,7 +25,8 @@ pub(super) fn shorten(text: &str) -> String {
 /// Seconds after which a sender should ask whether a search has finished.
 const SEARCH_RETRY: u64 = 5;
 
-/// Why a request must not be acknowledged, whatever became of an event's signal: its opt-out may not be stored.
+/// Why a request must not be acknowledged, whatever became of an event's signal: its opt-out may
+/// not be stored.
 pub(super) struct Incomplete {
     status: StatusCode,
     retry_after: Option<u64>,
@@ -271,7 +272,8 @@ impl Delivered {
             .min_by_key(|one| one.retry_after.is_none())
     }
 
-    /// The status, delay and reason, if the sender must deliver the request again. With 413, it must send less at once.
+    /// The status, delay and reason, if the sender must deliver the request again. With 413, it
+    /// must send less at once.
     pub fn retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
         let replies = self
             .results
@@ -304,8 +306,8 @@ impl Delivered {
         summary
     }
 
-    /// The response of a hook. An event that will never be accepted gets 200, because senders disable URLs that keep
-    /// failing. With `reports_invalid`, an invalid one gets 422.
+    /// The response of a hook. An event that will never be accepted gets 200, because senders
+    /// disable URLs that keep failing. With `reports_invalid`, an invalid one gets 422.
     pub fn response(&mut self, reports_invalid: bool) -> Response {
         let (status, retry_after, _) = self.retry().unwrap_or((StatusCode::OK, None, ""));
         let single = self.results.first_mut().filter(|_| !self.is_batch);

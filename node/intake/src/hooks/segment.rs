@@ -1,4 +1,5 @@
-//! Segment's HTTP tracking API under `/v1`, and the further routes that RudderStack's libraries need. A write key is the token of a hook.
+//! Segment's HTTP tracking API under `/v1`, and the further routes that RudderStack's libraries
+//! need. A write key is the token of a hook.
 
 use super::HooksService;
 use super::deliver::{self, Intake, Refusal, decode};
@@ -60,8 +61,8 @@ fn text<'h>(headers: &'h HeaderMap, name: &header::HeaderName) -> Option<&'h str
     Some(value.to_str().unwrap_or_default())
 }
 
-/// Lets the page read the response if some workspace allows its origin. Whether the key's workspace does is checked
-/// before any event is sent.
+/// Lets the page read the response if some workspace allows its origin. Whether the key's workspace
+/// does is checked before any event is sent.
 fn with_cors(api: &HooksService, headers: &HeaderMap, mut response: Response) -> Response {
     let workspaces = &api.catalog.state().workspaces;
     let is_allowed =
@@ -172,7 +173,8 @@ async fn settings(
     })
 }
 
-/// The settings of RudderStack's browser and mobile libraries. They turn off the libraries' reports to RudderStack.
+/// The settings of RudderStack's browser and mobile libraries. They turn off the libraries' reports
+/// to RudderStack.
 async fn source_config(State(api): State<HooksService>, uri: Uri, headers: HeaderMap) -> Response {
     let key = basic_user(&headers).or_else(|| key_in_query(&uri)).unwrap_or_default();
     configuration(&api, &key, &headers, |name| {

@@ -47,7 +47,8 @@ pub(super) fn standard_header<'r>(request: &'r Request, name: &str) -> &'r str {
     }
 }
 
-/// Reads the secret that a check names. A failure is the server's fault, so the sender is asked to try again.
+/// Reads the secret that a check names. A failure is the server's fault, so the sender is asked to
+/// try again.
 pub(super) fn named_secret(
     api: &HooksService,
     workspace: &str,
@@ -57,7 +58,8 @@ pub(super) fn named_secret(
     secrets.read(&check.secret_env, &check.secret_file).map_err(Refusal::unavailable)
 }
 
-/// Checks a request to a hook that has no document. `generated` is used if the check names no secret.
+/// Checks a request to a hook that has no document. `generated` is used if the check names no
+/// secret.
 pub(super) fn check(
     check: &v1::HookCheck,
     secret: Option<String>,
@@ -188,7 +190,8 @@ pub(super) async fn proof(
     }
 }
 
-/// Signed text that starts with the public URL, with the port removed or the default one added. Twilio signs either form.
+/// Signed text that starts with the public URL, with the port removed or the default one added.
+/// Twilio signs either form.
 fn with_other_port(signed: &[u8], public_url: &str) -> Option<Vec<u8>> {
     let url = url::Url::parse(public_url).ok()?;
     let host = format!("{}://{}", url.scheme(), url.host_str()?);

@@ -1,7 +1,7 @@
 //! The Integrations service, which turns a preset and its settings into a hook and an endpoint.
 //!
-//! Those two do all the work and can be tuned like any other. The integration's own record only remembers where they came
-//! from, so that it can describe and regenerate them.
+//! Those two do all the work and can be tuned like any other. The integration's own record only
+//! remembers where they came from, so that it can describe and regenerate them.
 
 mod describe;
 pub(crate) mod outdated;
@@ -133,7 +133,8 @@ impl IntegrationsService {
             .map_err(errors::not_changed)
     }
 
-    /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may be in use.
+    /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may
+    /// be in use.
     async fn delete_parts(
         &self,
         call: &CallContext,

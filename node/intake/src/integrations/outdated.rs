@@ -1,7 +1,8 @@
 //! Integrations whose built-in preset has changed since they were saved.
 //!
-//! Their signals stay as they are until someone saves them again, because running journeys depend on them. Opt-outs cannot
-//! wait for that, so they are read with the current preset, as are merges and changes of address.
+//! Their signals stay as they are until someone saves them again, because running journeys depend
+//! on them. Opt-outs cannot wait for that, so they are read with the current preset, as are merges
+//! and changes of address.
 
 use super::Record;
 use sojourn_engine::catalog::TextKind;

@@ -1,4 +1,5 @@
-//! Finds the changes that `hook put` and `endpoint put` have made to an integration, so that an update can keep them.
+//! Finds the changes that `hook put` and `endpoint put` have made to an integration, so that an
+//! update can keep them.
 
 use super::Record;
 use sojourn_formats::presets::Preset;
@@ -7,7 +8,8 @@ use sojourn_proto::v1;
 /// The definition that stands for none.
 const NO_DEFINITION: &str = "{}";
 
-/// Compares an integration's hook and endpoint with what its record generates. Parsing the preset blocks.
+/// Compares an integration's hook and endpoint with what its record generates. Parsing the preset
+/// blocks.
 pub(super) fn find(
     record: &Record,
     hook: Option<v1::Hook>,

@@ -1,8 +1,9 @@
 //! Creates or updates an integration.
 //!
-//! This takes several catalog changes, and everything is validated before the first. A request that fails halfway can be
-//! repeated: the record claims its parts before they are saved, but gets a new preset and settings only afterwards, so
-//! that a part that is still old is not mistaken for an edited one.
+//! This takes several catalog changes, and everything is validated before the first. A request that
+//! fails halfway can be repeated: the record claims its parts before they are saved, but gets a new
+//! preset and settings only afterwards, so that a part that is still old is not mistaken for an
+//! edited one.
 
 use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
 use sojourn_formats::presets::{Files, Preset, Values};
@@ -250,7 +251,8 @@ impl IntegrationsService {
         let is_declared = |name: &String| described.settings.iter().any(|s| s.name == *name);
         record.settings.retain(|name, _| is_declared(name) || request.settings.contains_key(name));
         let values = preset.values(&record.settings, &record.url).map_err(invalid_setting)?;
-        // An edited part may need other credentials than the preset, and is checked when it is saved.
+        // An edited part may need other credentials than the preset, and is checked when it is
+        // saved.
         let has_own_definition = edited.endpoint.iter().any(|e| !e.definition.is_empty());
         let is_stored = |name: &str| match name {
             WEBHOOK_SECRET if edited.hook.is_some() => true,

@@ -102,8 +102,9 @@ impl Answered {
         }
     }
 
-    /// The response to a batch, with a result for each signal. Senders may look only at the status, so it is 200 only if
-    /// nothing needs to be sent again and at least one signal was accepted (or the batch was empty).
+    /// The response to a batch, with a result for each signal. Senders may look only at the status,
+    /// so it is 200 only if nothing needs to be sent again and at least one signal was accepted (or
+    /// the batch was empty).
     pub fn all(self) -> Response {
         let none_accepted = self.0.iter().all(|item| item.code != StatusCode::OK);
         let worst = self

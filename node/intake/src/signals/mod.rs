@@ -47,8 +47,8 @@ async fn take_room(
     api.closing.run_until_cancelled(room).await?.ok()
 }
 
-/// Counts and encodes a reply as soon as it is made, while it is still in the CPU cache. A receipt has a part for each of its
-/// customer's journeys, and takes much less memory once it is encoded.
+/// Counts and encodes a reply as soon as it is made, while it is still in the CPU cache. A receipt
+/// has a part for each of its customer's journeys, and takes much less memory once it is encoded.
 fn responder(
     api: &ApiContext,
     call: CallContext,
@@ -88,7 +88,8 @@ impl SignalsService {
         count(&self.api.metrics, &call, &reply);
         match reply {
             Reply::Receipt(receipt) => Ok(v1::SendResponse { receipt: Some(receipt) }),
-            // A status can name the owner in its details, whereas a batch item has only its message.
+            // A status can name the owner in its details, whereas a batch item has only its
+            // message.
             Reply::NotOwner => Err(self.api.owners.not_owner(shard)),
             Reply::Error(error) if error.cause == errors::NOT_OWNER => {
                 Err(self.api.owners.not_owner(shard))
@@ -144,7 +145,8 @@ impl SignalsService {
                 let mut request = match next {
                     Ok(request) => request,
                     Err(status) => {
-                        // The request stream is broken, but the signals already accepted still get responses.
+                        // The request stream is broken, but the signals already accepted still get
+                        // responses.
                         let _ = reader_acks.send(Err(status)).await;
                         return;
                     }
@@ -187,7 +189,8 @@ impl SignalsService {
                             Err(reply) => responder.give(reply),
                         }
                     }
-                    // The client may have new credentials, so let it send this signal again on a new stream.
+                    // The client may have new credentials, so let it send this signal again on a
+                    // new stream.
                     Err(status) if status.code() == Code::Unauthenticated => {
                         let _ = reader_acks.send(Err(status)).await;
                         return;

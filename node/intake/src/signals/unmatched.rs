@@ -1,5 +1,5 @@
-//! Lists signals that moved nothing, newest first within each shard, and a sample of signals that concerned no
-//! execution.
+//! Lists signals that moved nothing, newest first within each shard, and a sample of signals that
+//! concerned no execution.
 
 use crate::limits;
 use prost::Message;
@@ -52,7 +52,8 @@ struct Filter {
     journey: String,
     stage: String,
     kind: String,
-    /// If set, selects only signals that had no effect at all, and whose type a journey in this view uses.
+    /// If set, selects only signals that had no effect at all, and whose type a journey in this
+    /// view uses.
     named: Option<Arc<View>>,
 }
 
@@ -173,7 +174,8 @@ async fn samples_of_others(
     samples.into_iter().flatten().flatten().collect()
 }
 
-/// The workspace's latest signals that concerned no execution, newest first. They have no journey or stage.
+/// The workspace's latest signals that concerned no execution, newest first. They have no journey
+/// or stage.
 fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
     if !filter.journey.is_empty() || !filter.stage.is_empty() {
         return Vec::new();
@@ -191,7 +193,8 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
     newest.into_iter().map(|n| v1::NoMatchSample { at: n.at.0, signal: Some(n.signal) }).collect()
 }
 
-/// Fills a page from one shard. If the page fills up or times out, also returns the position before which to continue.
+/// Fills a page from one shard. If the page fills up or times out, also returns the position before
+/// which to continue.
 fn scan(
     shard: &Arc<Shard>,
     filter: &Filter,
@@ -223,7 +226,8 @@ fn scan(
     // history may be ahead of what this replica has applied
     let mut from = before.min((shard.context.state.lock().applied.saturating_add(1), 0));
     let mut more = true;
-    // Read the buffer first, so that entries that a concurrent checkpoint moves are found in the store.
+    // Read the buffer first, so that entries that a concurrent checkpoint moves are found in the
+    // store.
     while more {
         let waiting = shard.context.state.lock().waiting.unmatched_before(from, AT_ONCE);
         let all = waiting.len() < AT_ONCE;
@@ -256,7 +260,8 @@ fn scan(
     Ok((shown, stopped))
 }
 
-/// Whether a signal's customer has been erased since the last checkpoint, which would have deleted it.
+/// Whether a signal's customer has been erased since the last checkpoint, which would have deleted
+/// it.
 fn is_erased(shard: &Shard, signal: &stored::UnmatchedSignal) -> bool {
     let key = identifier_from(signal.customer.clone().unwrap_or_default());
     let hash = customer_hash(&signal.workspace, &key);
@@ -277,7 +282,8 @@ fn expecting(found: Vec<stored::UnmatchedSignal>, view: &View) -> Vec<stored::Un
     expecting.collect()
 }
 
-/// Whether a signal that moved nothing in one execution had another effect: on a different execution or on the customer.
+/// Whether a signal that moved nothing in one execution had another effect: on a different
+/// execution or on the customer.
 fn did_something(decision: &Decision) -> bool {
     let nothing = |part: &DecisionPart| {
         let mut events = part.events.iter();
@@ -286,7 +292,8 @@ fn did_something(decision: &Decision) -> bool {
     !decision.change.attributes.is_empty() || !decision.parts.iter().all(nothing)
 }
 
-/// Converts an entry for the API. With `nothing_at_all`, skips a signal that had an effect elsewhere.
+/// Converts an entry for the API. With `nothing_at_all`, skips a signal that had an effect
+/// elsewhere.
 fn show(
     shard: &Shard,
     from: stored::UnmatchedSignal,

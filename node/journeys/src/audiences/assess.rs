@@ -94,8 +94,9 @@ impl Campaign {
         })
     }
 
-    /// IDs are compared per customer. This one is the same for a repeated or concurrent request, however the file was
-    /// saved. Unless the ID is the only guard (`again`), a new version may admit someone whom an earlier one refused.
+    /// IDs are compared per customer. This one is the same for a repeated or concurrent request,
+    /// however the file was saved. Unless the ID is the only guard (`again`), a new version may
+    /// admit someone whom an earlier one refused.
     fn signal_id(&self, data: &str) -> String {
         let version = if self.again { 0 } else { self.version };
         let content = format!("{}\n{version}\n{}\n{data}", self.journey, self.kind);

@@ -1,4 +1,5 @@
-//! Finds the channels on which an enrolment can lead to messages, which decides the consent columns that apply.
+//! Finds the channels on which an enrolment can lead to messages, which decides the consent columns
+//! that apply.
 
 use super::read::body_expressions;
 use sojourn_formats::AudienceChannels;
@@ -7,7 +8,8 @@ use sojourn_journey::language::compiled::{Action, Compiled};
 use sojourn_journey::language::expr::Expression;
 use sojourn_node_runtime::context::ApiContext;
 
-/// Words that mark a webhook or call as a phone message, even if the contact policy does not name it.
+/// Words that mark a webhook or call as a phone message, even if the contact policy does not name
+/// it.
 const PHONE_WORDS: [&str; 5] = ["phone", "mobile", "sms", "whatsapp", "twilio"];
 
 /// The channels of a journey, and of the others that react to its entry signals.

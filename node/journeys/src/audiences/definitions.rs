@@ -43,7 +43,8 @@ pub(super) async fn parse(
     })
 }
 
-/// The names in an audience's condition that the workspace has never received, or has not always recorded.
+/// The names in an audience's condition that the workspace has never received, or has not always
+/// recorded.
 pub(super) struct Unseen {
     pub types: Vec<String>,
     /// A message and advice for each attribute.

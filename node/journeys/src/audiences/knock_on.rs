@@ -8,8 +8,9 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{Action, Body, Compiled};
 use std::sync::Arc;
 
-/// The journeys that get the signal or hear of the audiences that it changes, and those that
-/// any of them start with a signal of their own. `before` is the customer's memberships without the signal.
+/// The journeys that get the signal or hear of the audiences that it changes, and those that any of
+/// them start with a signal of their own. `before` is the customer's memberships without the
+/// signal.
 pub(super) fn affected(
     space: &WorkspaceView,
     kind: &str,

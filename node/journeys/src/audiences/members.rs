@@ -29,7 +29,8 @@ pub(super) async fn list(
     page(&service.api, &call, &request).await
 }
 
-/// The hashes of the keys of all of an audience's members. This reads every customer, so it can outlast a request.
+/// The hashes of the keys of all of an audience's members. This reads every customer, so it can
+/// outlast a request.
 ///
 /// # Errors
 /// The audience does not exist or is edited in the meantime, or a shard cannot be read.

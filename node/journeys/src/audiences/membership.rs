@@ -15,7 +15,8 @@ use sojourn_proto::v1::{self, MembershipCause};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The customer with their memberships as of `now`, even if the sweep or a due time has yet to reach them. This blocks.
+/// The customer with their memberships as of `now`, even if the sweep or a due time has yet to
+/// reach them. This blocks.
 pub(crate) fn current<'a>(
     shard: &Shard,
     index: &Audiences,
@@ -70,7 +71,8 @@ pub(crate) fn all_to_proto(index: &Audiences, customer: &Customer) -> Vec<v1::Au
     all
 }
 
-/// The catalog to read consent from. A replica that is out of touch could miss any number of opt-outs.
+/// The catalog to read consent from. A replica that is out of touch could miss any number of
+/// opt-outs.
 pub(super) fn consent_source(api: &ApiContext) -> Option<Arc<CatalogState>> {
     let is_current = api.catalog.group().is_current();
     is_current.then(|| api.catalog.state())

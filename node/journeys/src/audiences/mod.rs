@@ -1,5 +1,5 @@
-//! The Audiences service. It manages saved audiences, and enrols lists of people in a journey by sending its entry signal
-//! for each.
+//! The Audiences service. It manages saved audiences, and enrols lists of people in a journey by
+//! sending its entry signal for each.
 
 mod assess;
 mod channels;
@@ -131,7 +131,8 @@ impl AudiencesService {
         Ok(v1::EnrolResponse { results, r#type: campaign.kind.clone() })
     }
 
-    /// Has a shard's owner work out what each candidate's signal would do. Returns their indices, signals and results.
+    /// Has a shard's owner work out what each candidate's signal would do. Returns their indices,
+    /// signals and results.
     async fn assess(
         &self,
         call: CallContext,
@@ -140,7 +141,8 @@ impl AudiencesService {
         campaign: &Arc<Campaign>,
         candidates: Vec<Candidate>,
     ) -> Result<Vec<(usize, v1::Signal, v1::Enrolment)>, Status> {
-        // The owner looks members up by their first identifier, so that has to be the key that was resolved here.
+        // The owner looks members up by their first identifier, so that has to be the key that was
+        // resolved here.
         let members = candidates.iter().map(|candidate| {
             let mut member = request.members[candidate.index].clone();
             member.identifiers.insert(0, identifier_to(&candidate.customer.key));

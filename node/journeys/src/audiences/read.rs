@@ -1,4 +1,5 @@
-//! Reads an uploaded audience file, with column names proposed from the journey and the signal catalogue.
+//! Reads an uploaded audience file, with column names proposed from the journey and the signal
+//! catalogue.
 
 use crate::executions::reading;
 use crate::limits;
@@ -97,7 +98,8 @@ fn page(
     Ok(response)
 }
 
-/// An import is often a workspace's first data, so the names that it links count even if no signal has used them.
+/// An import is often a workspace's first data, so the names that it links count even if no signal
+/// has used them.
 pub(super) async fn import_hints(api: &ApiContext, space: &str) -> ColumnHints {
     sync::refresh(&api.membership).await;
     let mut hints = hints(api.shards.signal_types.types(space), None);

@@ -144,7 +144,8 @@ pub(super) async fn list(
     Ok(v1::ListAudiencesResponse { audiences, missing_shards })
 }
 
-/// Checks that the audiences of a batch's filter are computed, because a batch selects by stored memberships.
+/// Checks that the audiences of a batch's filter are computed, because a batch selects by stored
+/// memberships.
 ///
 /// # Errors
 /// One of them does not exist, or is still being computed.

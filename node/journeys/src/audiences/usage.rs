@@ -1,4 +1,5 @@
-//! Finds the journeys that depend on an audience, so that no journey runs without the audiences that it names.
+//! Finds the journeys that depend on an audience, so that no journey runs without the audiences
+//! that it names.
 
 use crate::journeys::figures;
 use sojourn_engine::catalog::batches::{has_ended, operation};
@@ -41,8 +42,9 @@ pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<Stri
     users
 }
 
-/// The versions of each published journey that name an audience, for the journeys that have any. A journey counts even if
-/// it is deleted, because a deletion is undone if somebody has entered in the meantime.
+/// The versions of each published journey that name an audience, for the journeys that have any. A
+/// journey counts even if it is deleted, because a deletion is undone if somebody has entered in
+/// the meantime.
 fn versions_naming<'a>(view: &'a View, space: &str, audience: &str) -> Vec<(&'a str, Vec<u32>)> {
     let all = view.workspace(space).into_iter().flat_map(|workspace| workspace.journeys.values());
     let mut found = Vec::new();
@@ -88,7 +90,8 @@ pub(super) async fn journeys_with_executions(
     Ok(found)
 }
 
-/// Whether a journey that names an audience in any version was published after its executions were counted at a position.
+/// Whether a journey that names an audience in any version was published after its executions were
+/// counted at a position.
 pub(super) fn may_have_gained_executions(
     state: &CatalogState,
     view: &View,
@@ -123,7 +126,8 @@ pub(super) fn migration_to(
     found.map(|batch| batch.number)
 }
 
-/// Whether the view has every version of a workspace's journeys, and knows which of them customers can enter.
+/// Whether the view has every version of a workspace's journeys, and knows which of them customers
+/// can enter.
 pub(super) fn is_up_to_date(state: &CatalogState, view: &View, space: &str) -> bool {
     let mut stored = state.journeys.iter().filter(|(key, _)| key.0 == space);
     stored.all(|((_, name), stored)| {
@@ -136,7 +140,8 @@ pub(super) fn is_up_to_date(state: &CatalogState, view: &View, space: &str) -> b
     })
 }
 
-/// Checks that the audiences that a journey names exist. Within a change of the catalog, this cannot race with a deletion.
+/// Checks that the audiences that a journey names exist. Within a change of the catalog, this
+/// cannot race with a deletion.
 pub(crate) fn require_existing(
     state: &CatalogState,
     space: &str,

@@ -1,5 +1,5 @@
-//! Runs the coordinator of batches while this node owns the catalog, and carries its requests to the shards' owners.
-//! The protocol is in [`sojourn_engine::batch`].
+//! Runs the coordinator of batches while this node owns the catalog, and carries its requests to
+//! the shards' owners. The protocol is in [`sojourn_engine::batch`].
 
 use super::{BatchesService, reach};
 use crate::limits;

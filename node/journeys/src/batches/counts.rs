@@ -1,4 +1,5 @@
-//! Keeps unfinished counts of members on the catalog's owner, because reading every customer can take longer than a request.
+//! Keeps unfinished counts of members on the catalog's owner, because reading every customer can
+//! take longer than a request.
 
 use crate::limits;
 use futures::future::join_all;
@@ -49,8 +50,8 @@ fn key(wanted: &CountMembers) -> Vec<u8> {
 }
 
 impl Counts {
-    /// Starts or continues a count, and returns each shard's total once all are complete. `ask` has a shard count from a
-    /// hash on.
+    /// Starts or continues a count, and returns each shard's total once all are complete. `ask` has
+    /// a shard count from a hash on.
     pub(super) async fn advance<F: Future<Output = Result<BatchAnswer, String>>>(
         &self,
         wanted: &CountMembers,
@@ -113,7 +114,8 @@ mod tests {
     use super::*;
     use sojourn_proto::stored::CatalogBroadcast;
 
-    /// Makes a request in which each shard reads one customer. Shard 0 has one, and shard 1 has three.
+    /// Makes a request in which each shard reads one customer. Shard 0 has one, and shard 1 has
+    /// three.
     async fn request(counts: &Counts, now: i64, is_down: bool) -> Result<Vec<u64>, Unfinished> {
         let wanted = CountMembers {
             broadcast: Some(CatalogBroadcast {

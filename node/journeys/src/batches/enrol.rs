@@ -1,4 +1,5 @@
-//! `Audiences.EnrolAudience`, which starts a batch over an audience's members. It runs on the catalog's owner.
+//! `Audiences.EnrolAudience`, which starts a batch over an audience's members. It runs on the
+//! catalog's owner.
 
 use super::change::{accepts_work, admit, rate_or_default};
 use super::validate::authorize_sending;

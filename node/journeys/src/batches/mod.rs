@@ -20,7 +20,8 @@ use sojourn_proto::stored::CatalogBatch;
 use tonic::{Code, Status};
 
 service!(BatchesService {
-    /// Lets this node scan one shard for a list at a time, which leaves the other processors to signals.
+    /// Lets this node scan one shard for a list at a time, which leaves the other processors to
+    /// signals.
     scans: std::sync::Arc<tokio::sync::Semaphore>,
     /// The counts of members that a repeated request continues.
     counts: std::sync::Arc<counts::Counts>,

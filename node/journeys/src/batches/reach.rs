@@ -1,4 +1,5 @@
-//! Counts an audience's members on every shard, and adds up the shards' [reviews](super::review) of them.
+//! Counts an audience's members on every shard, and adds up the shards' [reviews](super::review) of
+//! them.
 
 use super::BatchesService;
 use super::counts::{Unfinished, add};
@@ -28,7 +29,8 @@ use tonic::{Code, Status};
 /// How long a request waits for an audience that is being computed.
 const READY_WITHIN: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(100);
-/// How long a batch's comparison of addresses reads one shard before it lets the node's other scans run.
+/// How long a batch's comparison of addresses reads one shard before it lets the node's other scans
+/// run.
 const SLICE: Duration = Duration::from_millis(250);
 
 /// A request to count the members of an audience's newest revision.
@@ -74,8 +76,8 @@ pub(super) fn recipients(wanted: &CountMembers) -> Recipients<'_> {
 /// Adds up the counts of all shards.
 ///
 /// # Errors
-/// A shard did not answer, or the audience is being computed. A partial count is never returned: if the time runs out, the
-/// same request continues it.
+/// A shard did not answer, or the audience is being computed. A partial count is never returned: if
+/// the time runs out, the same request continues it.
 pub(crate) async fn count(
     api: &BatchesService,
     call: &CallContext,
@@ -166,7 +168,8 @@ pub(super) async fn choices(
         return Ok(Vec::new());
     };
     let wanted = CountMembers { batch: batch.number, ..of_broadcast(&state, broadcast)? };
-    // Another attempt would commit the lists again, so the count continues for as long as it is needed.
+    // Another attempt would commit the lists again, so the count continues for as long as it is
+    // needed.
     let may_continue = || {
         let state = api.catalog.state();
         api.membership.coordinates()
@@ -181,7 +184,8 @@ pub(super) async fn choices(
     reading(move || Ok(once::choose(answers))).await
 }
 
-/// Fails if an audience has more members than a ceiling or a batch allows. The batch checks its list again.
+/// Fails if an audience has more members than a ceiling or a batch allows. The batch checks its
+/// list again.
 pub(crate) async fn check_ceiling(
     api: &BatchesService,
     call: &CallContext,
@@ -234,7 +238,8 @@ pub(super) async fn of_shard(
         .map_err(|error| error.to_string())?
 }
 
-/// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent count too.
+/// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent
+/// count too.
 pub(super) async fn unsent(
     shard: Arc<Shard>,
     broadcast: &CatalogBroadcast,

@@ -1,5 +1,5 @@
-//! Predicts what an enrolment or a broadcast would do for each member on one shard, by starting their execution in memory and
-//! taking its messages through the gate.
+//! Predicts what an enrolment or a broadcast would do for each member on one shard, by starting
+//! their execution in memory and taking its messages through the gate.
 
 use super::counts::add;
 use super::reach::recipients;
@@ -31,7 +31,8 @@ use sojourn_proto::v1::batch_operation::Enrol;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// Reviews the members from `wanted.from` on, until the time is up or the answer is full. This blocks.
+/// Reviews the members from `wanted.from` on, until the time is up or the answer is full. This
+/// blocks.
 pub(super) fn scan(
     api: &ApiContext,
     shard: &Shard,
@@ -187,7 +188,8 @@ impl<'a> Broadcast<'a> {
         Ok(prediction.is_ok())
     }
 
-    /// Notes why a recipient's email may not arrive at the time or in the language that the sender expects.
+    /// Notes why a recipient's email may not arrive at the time or in the language that the sender
+    /// expects.
     fn note(&self, customer: &Customer, is_delayed: bool, answer: &mut BatchAnswer) {
         let mut note = |code, reason| add(&mut answer.notes, code, reason, 1);
         if is_delayed {

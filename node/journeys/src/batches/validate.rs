@@ -1,4 +1,5 @@
-//! Validates a batch's operation and selection, and checks the permissions that the operation needs.
+//! Validates a batch's operation and selection, and checks the permissions that the operation
+//! needs.
 
 use crate::executions::filter::Filter;
 use crate::journeys::published;
@@ -20,7 +21,8 @@ use sojourn_proto::v1::{self, batch_operation::Operation};
 use std::sync::Arc;
 use tonic::Status;
 
-/// Checks that the caller could apply an operation to a single execution. The RPC's row has checked `executions.act`.
+/// Checks that the caller could apply an operation to a single execution. The RPC's row has checked
+/// `executions.act`.
 pub(super) fn authorize(
     api: &ApiContext,
     call: &CallContext,
@@ -71,7 +73,8 @@ fn require(
     Ok(())
 }
 
-/// Checks the form of a request, and returns the part of a batch's record that describes its operation and selection.
+/// Checks the form of a request, and returns the part of a batch's record that describes its
+/// operation and selection.
 pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBatch, Status> {
     let space = workspace(&request.workspace)?;
     if request.executions.len() > limits::BATCH_NAMED_EXECUTIONS {
@@ -106,7 +109,8 @@ pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBa
     Ok(batch)
 }
 
-/// Checks a batch against the workspace's journeys, so that a misspelt name fails instead of selecting nothing.
+/// Checks a batch against the workspace's journeys, so that a misspelt name fails instead of
+/// selecting nothing.
 pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<(), Status> {
     let space = &batch.workspace;
     let filter = batch.filter.clone().unwrap_or_default();

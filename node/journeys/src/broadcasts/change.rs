@@ -34,7 +34,8 @@ fn check_name(name: &str) -> Result<(), Status> {
     Err(invalid_field("name", expected))
 }
 
-/// Checks that a broadcast's audiences and template exist, and returns the field that names a missing one.
+/// Checks that a broadcast's audiences and template exist, and returns the field that names a
+/// missing one.
 fn check_names(
     state: &CatalogState,
     space: &str,
@@ -66,7 +67,8 @@ fn check_names(
     Err(("content.template", why))
 }
 
-/// Validates a broadcast, and returns the part of its record that follows from its content, with warnings about the email.
+/// Validates a broadcast, and returns the part of its record that follows from its content, with
+/// warnings about the email.
 async fn prepare(
     api: &BatchesService,
     call: &CallContext,

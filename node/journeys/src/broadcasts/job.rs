@@ -1,5 +1,5 @@
-//! Starts broadcasts when they are due and ends them, while this node owns the catalog. Every step starts from the catalog,
-//! so a new owner simply continues.
+//! Starts broadcasts when they are due and ends them, while this node owns the catalog. Every step
+//! starts from the catalog, so a new owner simply continues.
 
 use super::progress::Progress;
 use crate::batches::BatchesService;
@@ -87,7 +87,8 @@ fn has_stalled(waiting: &mut Waiting, batch: u64, count: u64) -> bool {
     has_stalled
 }
 
-/// Scans the shards. An erasure removes a pending email without a result, so the counters alone may never add up.
+/// Scans the shards. An erasure removes a pending email without a result, so the counters alone may
+/// never add up.
 async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
     let step = batch_request::Step::Unsent(broadcast.clone());
     let answers = ask_each(api, 0, step, limits::DEADLINE).await;

@@ -1,4 +1,5 @@
-//! Broadcasts, which send one email to each member of an audience. [`sojourn_engine::catalog::broadcasts`] has their states.
+//! Broadcasts, which send one email to each member of an audience.
+//! [`sojourn_engine::catalog::broadcasts`] has their states.
 
 mod change;
 mod job;

@@ -8,7 +8,8 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::BroadcastContent;
 use tonic::Status;
 
-/// A request's content, with the defaults that a resend takes from its original, and its exclusions in order.
+/// A request's content, with the defaults that a resend takes from its original, and its exclusions
+/// in order.
 pub(super) fn complete(
     state: &CatalogState,
     space: &str,
@@ -21,7 +22,8 @@ pub(super) fn complete(
         if content.audience.is_empty() && !content.everyone {
             (content.audience, content.everyone) = (original.audience, original.everyone);
         } else {
-            // Choosing an audience is the only way to resend after one of the original's has been deleted.
+            // Choosing an audience is the only way to resend after one of the original's has been
+            // deleted.
             original.exclude.retain(|name| {
                 *name != content.audience && state.audiences.get(space, name).is_some()
             });
@@ -40,7 +42,8 @@ pub(super) fn complete(
     Ok(content)
 }
 
-/// Fails unless it is known who opened the original, and returns a warning if that knowledge is doubtful.
+/// Fails unless it is known who opened the original, and returns a warning if that knowledge is
+/// doubtful.
 pub(super) async fn check(
     api: &BatchesService,
     call: &CallContext,

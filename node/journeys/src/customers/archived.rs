@@ -32,7 +32,8 @@ pub(super) fn runs(space: &WorkspaceView, customer: &Customer) -> Vec<v1::Custom
     runs.collect()
 }
 
-/// Gives the archived ones among a customer's runs their own times, if this record's history has them. This blocks.
+/// Gives the archived ones among a customer's runs their own times, if this record's history has
+/// them. This blocks.
 pub(super) fn read_times(known: &Known, runs: &mut [v1::CustomerRun]) -> Result<(), ReadError> {
     let listed = known.customer.customer.runs.len();
     for run in runs.iter_mut().rev().skip(listed) {

@@ -1,5 +1,5 @@
-//! Lists and searches customers in the order of their hashes. A page ends when it is full or its time is up, and its
-//! token holds the next hash.
+//! Lists and searches customers in the order of their hashes. A page ends when it is full or its
+//! time is up, and its token holds the next hash.
 
 use super::texts;
 use crate::executions::list::page_of;
@@ -145,8 +145,8 @@ fn scan(
     Ok(page)
 }
 
-/// Hashes that may match, each with whether it is certain that exactly one customer does. The hash after them is where
-/// the index ends, if it is incomplete.
+/// Hashes that may match, each with whether it is certain that exactly one customer does. The hash
+/// after them is where the index ends, if it is incomplete.
 type Candidates = (Vec<(u64, bool)>, Option<u64>);
 
 impl Search {

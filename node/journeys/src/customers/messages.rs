@@ -28,7 +28,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The recipients whose history is read for one page, and at the same time.
 const PAGE_RECIPIENTS: usize = 64;
 const CONCURRENCY: usize = 16;
-/// After those who entered, a broadcast's list has the members with these results. Each has a prefix for its page tokens.
+/// After those who entered, a broadcast's list has the members with these results. Each has a
+/// prefix for its page tokens.
 const LEFT_OUT: [(&str, BatchOutcome); 3] = [
     ("skipped:", BatchOutcome::Skipped),
     ("refused:", BatchOutcome::Refused),

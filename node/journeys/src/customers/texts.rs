@@ -47,7 +47,8 @@ impl Entry {
     }
 }
 
-/// The key, so that these texts sort by it, and then a line for each identifier. Identifiers have no control characters.
+/// The key, so that these texts sort by it, and then a line for each identifier. Identifiers have
+/// no control characters.
 pub(super) fn identifiers(customer: &Customer) -> String {
     let mut text = format!("{}\t{}", customer.key.value, customer.key.name);
     for one in &customer.identifiers {
@@ -119,7 +120,8 @@ pub(crate) struct TextBlock {
     abridged: Vec<bool>,
     identifiers: Column,
     values: Column,
-    /// Lets a search for an email address skip the block. Every bounce that a provider reports causes such a search.
+    /// Lets a search for an email address skip the block. Every bounce that a provider reports
+    /// causes such a search.
     fingerprints: Column,
 }
 

@@ -28,7 +28,8 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    /// Selects the executions of all workspaces. A request cannot, because its workspace is never empty.
+    /// Selects the executions of all workspaces. A request cannot, because its workspace is never
+    /// empty.
     pub const EVERYTHING: Filter = Filter { workspace: String::new(), parts: Vec::new() };
 
     /// Selects the active and held executions of all workspaces.
@@ -90,7 +91,8 @@ impl Filter {
         Ok(filter)
     }
 
-    /// Adds the linked identifiers of the selected customers, under which their ended executions may be stored.
+    /// Adds the linked identifiers of the selected customers, under which their ended executions
+    /// may be stored.
     ///
     /// # Errors
     /// A customer cannot be read.
@@ -144,8 +146,8 @@ impl Filter {
         self.parts.iter().all(|p| p.statuses.is_empty() || !p.statuses.iter().all(inside))
     }
 
-    /// Checks the remaining criteria: any of the customer's identifiers, the stages visited and the condition. `known` caches
-    /// the most recently read customers.
+    /// Checks the remaining criteria: any of the customer's identifiers, the stages visited and the
+    /// condition. `known` caches the most recently read customers.
     pub fn customer(
         &self,
         shard: &Shard,
@@ -186,7 +188,8 @@ impl Filter {
     }
 }
 
-/// Checks that every node understands a filter. An earlier release would ignore a new field and select too much.
+/// Checks that every node understands a filter. An earlier release would ignore a new field and
+/// select too much.
 ///
 /// # Errors
 /// The cluster's feature level is too low.
@@ -211,7 +214,8 @@ pub(crate) fn require_level(
     }
 }
 
-/// Checks that a filter's audiences exist, so that a misspelt name fails instead of selecting nothing.
+/// Checks that a filter's audiences exist, so that a misspelt name fails instead of selecting
+/// nothing.
 ///
 /// # Errors
 /// One of them does not.

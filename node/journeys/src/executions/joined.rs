@@ -1,7 +1,8 @@
-//! One timeline for a customer whose history is spread over the records of their linked identifiers.
+//! One timeline for a customer whose history is spread over the records of their linked
+//! identifiers.
 //!
-//! Each record is read from its own shard, and the entries are merged by time. A page token holds one position for each
-//! record.
+//! Each record is read from its own shard, and the entries are merged by time. A page token holds
+//! one position for each record.
 
 use super::ExecutionsService;
 use super::timeline::{Asked, read};
@@ -43,7 +44,8 @@ struct Source {
     has_more: bool,
 }
 
-/// Reads a page of a customer's or execution's timeline from all records that may have a part of it.
+/// Reads a page of a customer's or execution's timeline from all records that may have a part of
+/// it.
 pub(super) async fn timeline(
     service: &ExecutionsService,
     call: CallContext,
@@ -101,7 +103,8 @@ pub(super) async fn timeline(
     })
 }
 
-/// The execution's ID (empty for a whole customer) and the records to read, the customer's own first.
+/// The execution's ID (empty for a whole customer) and the records to read, the customer's own
+/// first.
 async fn records(
     service: &ExecutionsService,
     call: CallContext,
@@ -165,7 +168,8 @@ fn merge(
     entries
 }
 
-/// Reads the entries of several records, oldest first. It stops reading a record once it has more than `limit` entries.
+/// Reads the entries of several records, oldest first. It stops reading a record once it has more
+/// than `limit` entries.
 pub(crate) async fn all_entries(
     api: &ApiContext,
     call: &CallContext,

@@ -1,4 +1,5 @@
-//! Lists in-memory and ended executions, shard by shard in customer key order, with filters and paging.
+//! Lists in-memory and ended executions, shard by shard in customer key order, with filters and
+//! paging.
 
 use super::filter::{Filter, require_audiences, require_level};
 use super::ordered::{Order, ordered};
@@ -31,7 +32,8 @@ const ENDED: usize = 1_024;
 /// The time limit for filling a page. After it, a short page is returned with a token to continue.
 const PAGE_TIME: Duration = Duration::from_secs(1);
 
-/// The place of an execution in the list: customers by hash, the executions of each by journey and run.
+/// The place of an execution in the list: customers by hash, the executions of each by journey and
+/// run.
 pub(crate) type ListPosition = (u64, u64, u32);
 
 fn place(hash: u64, e: &Execution) -> ListPosition {
@@ -186,8 +188,8 @@ fn scan(
     Ok(Scanned { found, stopped })
 }
 
-/// Visits the executions that match the filter, in order, until `each` stops or time runs out. Returns where it stopped, or
-/// `None` if it visited all of them.
+/// Visits the executions that match the filter, in order, until `each` stops or time runs out.
+/// Returns where it stopped, or `None` if it visited all of them.
 pub(crate) fn walk(
     shard: &Arc<Shard>,
     filter: &Filter,

@@ -26,7 +26,8 @@ use tonic::{Code, Status};
 
 /// Extra executions to rank, as replacements for any that change before they are read.
 const SPARE: usize = 8;
-/// The most consecutive empty pages. With the default deadline, they give the shards about five minutes.
+/// The most consecutive empty pages. With the default deadline, they give the shards about five
+/// minutes.
 const EMPTY_PAGES: u32 = 100;
 
 /// Where an execution is in an ordered list. Those without the time come last, in both directions.
@@ -78,10 +79,12 @@ sojourn_node_runtime::page_token! {
     } packed after 2
 }
 
-/// Returns one page. Until every shard's index is complete, the page is empty and its token asks for the same page again.
+/// Returns one page. Until every shard's index is complete, the page is empty and its token asks
+/// for the same page again.
 ///
 /// # Errors
-/// The token is of another request; there are too many; a shard has no owner, unless the request allows that.
+/// The token is of another request; there are too many; a shard has no owner, unless the request
+/// allows that.
 pub(crate) async fn ordered(
     api: &ApiContext,
     request: &v1::ListExecutionsRequest,
@@ -95,7 +98,8 @@ pub(crate) async fn ordered(
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let after =
         token.map(|token| Rank { without: token.without, time: token.time, place: token.place });
-    // Once this node's shards have a page between them, the rest need to read only executions that can displace those.
+    // Once this node's shards have a page between them, the rest need to read only executions that
+    // can displace those.
     let best = Arc::new(Mutex::new(Vec::<Rank>::new()));
     let here = |shard: Arc<Shard>, until| {
         let filter = filter.clone();
@@ -158,7 +162,8 @@ pub(crate) async fn ordered(
     })
 }
 
-/// An empty page's token is the number of empty pages so far, a dot, and the token of the page that is awaited.
+/// An empty page's token is the number of empty pages so far, a dot, and the token of the page that
+/// is awaited.
 fn split_token(text: &str) -> (u32, &str) {
     text.split_once('.')
         .and_then(|(count, token)| Some((count.parse().ok()?, token)))
@@ -186,7 +191,8 @@ fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
     Ok(order.rank(time, (id.customer, id.slot, id.run)))
 }
 
-/// A shard's first executions after a rank, up to a limit. It may omit those that rank after the cutoff.
+/// A shard's first executions after a rank, up to a limit. It may omit those that rank after the
+/// cutoff.
 fn first(
     shard: &Arc<Shard>,
     filter: &Filter,
@@ -224,7 +230,8 @@ fn first(
     Ok(first.into_iter().take(room).collect())
 }
 
-/// The lowest ranks after a given one, each with its customer's hash. Returns `None` if the selection is incomplete.
+/// The lowest ranks after a given one, each with its customer's hash. Returns `None` if the
+/// selection is incomplete.
 fn lowest(
     found: &Selection<'_>,
     order: Order,

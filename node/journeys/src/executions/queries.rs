@@ -1,5 +1,6 @@
-//! The entry points of clients' queries. They resolve `identifiers` as a signal's are resolved, and add warnings. Both happen
-//! on the node that receives the query, so the shards' owners see an ordinary request.
+//! The entry points of clients' queries. They resolve `identifiers` as a signal's are resolved, and
+//! add warnings. Both happen on the node that receives the query, so the shards' owners see an
+//! ordinary request.
 
 use super::target::unknown_journey;
 use super::{ExecutionsService, count, list};
@@ -92,7 +93,8 @@ fn unknown_journeys<'a>(
     unknown.take(WARNINGS).collect()
 }
 
-/// Reads an execution. If the reference has `identifiers`, tries each customer that they reach until one has it.
+/// Reads an execution. If the reference has `identifiers`, tries each customer that they reach
+/// until one has it.
 async fn first_found<T, F: Future<Output = Result<T, Status>>>(
     api: &ApiContext,
     call: &CallContext,
@@ -117,7 +119,8 @@ async fn first_found<T, F: Future<Output = Result<T, Status>>>(
     Err(missing.unwrap_or_else(|| Status::internal("the identifiers reached no customer")))
 }
 
-/// The customer to whom a signal with these identifiers belongs, followed by those that it would merge with them.
+/// The customer to whom a signal with these identifiers belongs, followed by those that it would
+/// merge with them.
 pub async fn reached_by(
     api: &ApiContext,
     call: &CallContext,

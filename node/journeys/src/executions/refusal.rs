@@ -1,4 +1,5 @@
-//! Finds out why a customer has not entered a journey, for `Executions.Why`: the last refusal, and dates that cannot be read.
+//! Finds out why a customer has not entered a journey, for `Executions.Why`: the last refusal, and
+//! dates that cannot be read.
 
 use super::Target;
 use sojourn_engine::owner::Shard;
@@ -12,7 +13,8 @@ use sojourn_proto::stored::cause::Cause;
 use std::collections::BTreeSet;
 use tonic::{Code, Status};
 
-/// Adds the reason to the error that a customer has no execution, if they were refused entry or have an unreadable date.
+/// Adds the reason to the error that a customer has no execution, if they were refused entry or
+/// have an unreadable date.
 pub(super) fn explain(shard: &Shard, target: &Target, status: Status) -> Status {
     let refusal = || {
         let (bucket, _) = read::bucket(shard, target.hash).ok()?;
@@ -66,7 +68,8 @@ fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTr
     found
 }
 
-/// Describes the customer's latest refused entry into a journey (empty: any), unless they have entered since.
+/// Describes the customer's latest refused entry into a journey (empty: any), unless they have
+/// entered since.
 fn latest(
     shard: &Shard,
     hash: u64,

@@ -1,4 +1,5 @@
-//! Finds the customer or execution that a request names, following the pointers of merged customers.
+//! Finds the customer or execution that a request names, following the pointers of merged
+//! customers.
 
 use sojourn_engine::catalog::View;
 use sojourn_engine::convert::api::execution_to;
@@ -193,7 +194,8 @@ impl Target {
         Ok(bucket)
     }
 
-    /// Redirects to the history of the run that is meant, if that is archived or ended before it was adopted.
+    /// Redirects to the history of the run that is meant, if that is archived or ended before it
+    /// was adopted.
     fn ended_elsewhere(&self, shard: &Shard, bucket: &Bucket) -> Option<Status> {
         let record = bucket.iter().find(|c| self.id.is_none() && self.is(c))?;
         let id = match self.latest_run(record) {
@@ -250,7 +252,8 @@ impl Target {
         Ok(None)
     }
 
-    /// Whether the customer's record lists the execution. The record outlives the history that retention deletes.
+    /// Whether the customer's record lists the execution. The record outlives the history that
+    /// retention deletes.
     fn is_listed(&self, c: &CustomerState) -> bool {
         match self.id {
             Some(id) => c.customer.runs.iter().any(|r| {
@@ -293,7 +296,8 @@ pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Op
     })
 }
 
-/// Runs a read that may block on disk, because evicted customers and ended executions are in history.
+/// Runs a read that may block on disk, because evicted customers and ended executions are in
+/// history.
 pub async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
@@ -301,7 +305,8 @@ pub async fn reading<T: Send + 'static>(
     tokio::task::spawn_blocking(read).await.map_err(|e| Status::internal(e.to_string()))?
 }
 
-/// Runs `read` on the replica that has a target's record, following pointers. `method` repeats the call on another node.
+/// Runs `read` on the replica that has a target's record, following pointers. `method` repeats the
+/// call on another node.
 pub async fn read_target<R: Rpc<Shape = Unary>>(
     api: &ApiContext,
     call: &CallContext,
@@ -349,7 +354,8 @@ pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<
     })
 }
 
-/// Finds a customer in this node's replica, who need not have an execution: one that was refused has records too.
+/// Finds a customer in this node's replica, who need not have an execution: one that was refused
+/// has records too.
 pub fn find_customer(
     shard: Arc<Shard>,
     seen: &ReadFreshness,

@@ -1,7 +1,8 @@
-//! Streams new events from each shard, using the local replica if there is one and another node's otherwise.
+//! Streams new events from each shard, using the local replica if there is one and another node's
+//! otherwise.
 //!
-//! If a source ends because its replica is removed or its node is lost, the watch switches to another and uses `missed`
-//! to report a possible gap.
+//! If a source ends because its replica is removed or its node is lost, the watch switches to
+//! another and uses `missed` to report a possible gap.
 
 use super::timeline::{entry, execution_id};
 use sojourn_engine::owner::Shard;
@@ -57,7 +58,8 @@ impl Filter {
         record.is_some_and(|record| record.customer.owns(watched))
     }
 
-    /// The shard of the only customer that is watched. With linking, a merge can move them to any shard.
+    /// The shard of the only customer that is watched. With linking, a merge can move them to any
+    /// shard.
     fn shard(&self, api: &ApiContext) -> Option<u16> {
         if crate::linking::is_on(api, &self.workspace) {
             return None;
@@ -72,7 +74,8 @@ impl Filter {
 }
 
 service!(WatchService {
-    /// Limits the watches that other nodes forward, one per shard. Those nodes have counted them as clients' watches.
+    /// Limits the watches that other nodes forward, one per shard. Those nodes have counted them as
+    /// clients' watches.
     forwarded: Arc<tokio::sync::Semaphore>,
 });
 
@@ -180,7 +183,8 @@ impl Watch {
         self.tx.send(Ok(response)).await.is_ok()
     }
 
-    /// Announces the first source's start position. For a later source, reports a possible gap instead.
+    /// Announces the first source's start position. For a later source, reports a possible gap
+    /// instead.
     async fn begin(&self, started: v1::Position, first: bool) -> bool {
         if first {
             return self.say(What::Started(started)).await;

@@ -1,4 +1,5 @@
-//! Builds the indexes of the shards that this node owns, and keeps them nearly current, on one thread with a low priority.
+//! Builds the indexes of the shards that this node owns, and keeps them nearly current, on one
+//! thread with a low priority.
 
 use super::Indexes;
 use crate::executions::reading;
@@ -16,18 +17,22 @@ use std::time::{Duration, Instant};
 const ROUND: Duration = Duration::from_secs(1);
 /// How long a round spends on changes while signals keep arriving.
 const BUSY_ROUND: Duration = Duration::from_millis(20);
-/// It then leaves them for this many times as long, because a single batch can take more than its share.
+/// It then leaves them for this many times as long, because a single batch can take more than its
+/// share.
 const REST: u32 = 49;
-/// Signals have subsided once the backlog is this many times a round's changes, as it is after an import.
+/// Signals have subsided once the backlog is this many times a round's changes, as it is after an
+/// import.
 const SUBSIDED: usize = 1_000;
-/// A backlog of up to this many customers is left to the next query, so that light traffic does not pay for rereading.
+/// A backlog of up to this many customers is left to the next query, so that light traffic does not
+/// pay for rereading.
 const SMALL_BACKLOG: usize = 1_024;
 
 struct Indexer {
     api: Arc<ApiContext>,
     /// Once the indexes are this large, only queries extend them.
     max_bytes: u64,
-    /// The number of shards whose first pass has finished, and the size of all indexes, as of the last round.
+    /// The number of shards whose first pass has finished, and the size of all indexes, as of the
+    /// last round.
     status: Mutex<(u64, u64)>,
     rests_until: Mutex<Instant>,
 }
@@ -109,7 +114,8 @@ impl Indexer {
     }
 }
 
-/// Reads batches without holding the lock, so that no query waits for this thread to get a processor.
+/// Reads batches without holding the lock, so that no query waits for this thread to get a
+/// processor.
 fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
     let mut tables = indexes.tables.lock();
     while has_time(tables.is_built())

@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
-/// A block with more rows is split. A change copies one block, so its cost doesn't depend on the size of the table.
+/// A block with more rows is split. A change copies one block, so its cost doesn't depend on the
+/// size of the table.
 const BLOCK_ROWS: usize = 512;
 
-/// Consecutive rows of a table. They are stored by column, so that a query reads only the fields that it needs.
+/// Consecutive rows of a table. They are stored by column, so that a query reads only the fields
+/// that it needs.
 pub(crate) trait Block: Default + Send + 'static {
     /// A row before it is added.
     type Entry;
@@ -42,7 +44,8 @@ impl<B: Block> Table<B> {
         self.blocks.iter().map(B::bytes).sum()
     }
 
-    /// Replaces the rows of these hashes, and ignores the entries of any others. Both lists must be in ascending order.
+    /// Replaces the rows of these hashes, and ignores the entries of any others. Both lists must be
+    /// in ascending order.
     pub fn replace(&mut self, mut hashes: &[u64], entries: Vec<(u64, B::Entry)>) {
         let mut entries = entries.into_iter().peekable();
         let empty = B::default();

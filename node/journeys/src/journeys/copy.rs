@@ -1,4 +1,5 @@
-//! `Journeys.Copy`, which saves another workspace's journey as a draft, with its templates. It runs on the catalog's owner.
+//! `Journeys.Copy`, which saves another workspace's journey as a draft, with its templates. It runs
+//! on the catalog's owner.
 
 use super::drafts::{self, Saving};
 use super::{JourneysService, copy_templates, published};

@@ -1,4 +1,5 @@
-//! Copies a journey's pictures and templates to another workspace, with the templates' layouts, pictures and language variants.
+//! Copies a journey's pictures and templates to another workspace, with the templates' layouts,
+//! pictures and language variants.
 
 use super::drafts::Saving;
 use super::{pictures, templates};
@@ -19,8 +20,8 @@ use tonic::Status;
 
 /// Returns the names that were copied, and those that differ in the destination and were kept.
 ///
-/// A saved template is live at once. Copying therefore needs permission to publish, and leaves an existing template and its
-/// variants alone unless the request says otherwise.
+/// A saved template is live at once. Copying therefore needs permission to publish, and leaves an
+/// existing template and its variants alone unless the request says otherwise.
 pub(super) async fn copy(
     api: &ApiContext,
     call: &CallContext,
@@ -83,7 +84,8 @@ pub(super) async fn copy(
     Ok((copied, kept))
 }
 
-/// Copies the pictures that a text names. Returns those that differ in the destination and were kept, as `picture:NAME`.
+/// Copies the pictures that a text names. Returns those that differ in the destination and were
+/// kept, as `picture:NAME`.
 async fn copy_pictures(
     api: &ApiContext,
     call: &CallContext,
@@ -125,7 +127,8 @@ fn is_same(one: &CatalogDraft, other: &CatalogDraft) -> bool {
     one.text == other.text && one.liquid == other.liquid
 }
 
-/// Layouts come first. A default follows its variants, so that repeating an interrupted copy completes it.
+/// Layouts come first. A default follows its variants, so that repeating an interrupted copy
+/// completes it.
 fn needed<'a>(journey: &Compiled, source: &'a Library) -> Vec<&'a CatalogDraft> {
     let with_variants = |names: Vec<&str>| -> Vec<&'a CatalogDraft> {
         let defaults: BTreeSet<&str> = names.into_iter().map(|name| split_name(name).0).collect();

@@ -10,8 +10,8 @@ use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
 
-/// Adds the warnings to a journey that was compiled from `text`. They quote no value, because the author may not be allowed
-/// to read customers' data.
+/// Adds the warnings to a journey that was compiled from `text`. They quote no value, because the
+/// author may not be allowed to read customers' data.
 pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
     let Checked { compiled, warnings } = checked;
     if !compiled.has_date_entries() {

@@ -1,5 +1,5 @@
-//! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active executions, but keeps
-//! its definitions and version numbers so that old timelines stay readable.
+//! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active
+//! executions, but keeps its definitions and version numbers so that old timelines stay readable.
 
 use super::{JourneysService, published, refuse_generated};
 use sojourn_engine::catalog::view::{JourneyView, state_to};
@@ -42,7 +42,8 @@ impl JourneysService {
             return Ok(v1::DeleteJourneyResponse {});
         }
         let position = self.mark(call, space, request, None).await?;
-        // A customer may have entered since the count. Keep half of the time for undoing the deletion.
+        // A customer may have entered since the count. Keep half of the time for undoing the
+        // deletion.
         let until = Instant::now() + call.left() / 2;
         let behind = lagging(&self.api, position, until).await;
         let empty = match behind.first() {

@@ -10,7 +10,8 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
-/// Checks that every node supports drafts, version notes and tests. An older node would stop on such an entry.
+/// Checks that every node supports drafts, version notes and tests. An older node would stop on
+/// such an entry.
 ///
 /// # Errors
 /// Names those that do not.

@@ -70,7 +70,8 @@ fn validate_url(field: &str, text: &str) -> Result<(), Status> {
     checked.map_err(|why| errors::invalid_field(field, why))
 }
 
-/// Checks an endpoint's name, URL and limits. It reads the signing secret, so the caller must be allowed to use that.
+/// Checks an endpoint's name, URL and limits. It reads the signing secret, so the caller must be
+/// allowed to use that.
 fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoint, Status> {
     if let Err(why) = Identifier::new(&endpoint.name, "x") {
         return Err(errors::invalid_field("endpoint.name", why));
@@ -138,7 +139,8 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
     Ok(v1::Endpoint { put_at: clock::wall().0, disabled: None, ..endpoint })
 }
 
-/// Each endpoint's worst state on any node, with webhook counts summed over all nodes. Slow nodes are left out.
+/// Each endpoint's worst state on any node, with webhook counts summed over all nodes. Slow nodes
+/// are left out.
 pub(crate) async fn states(
     api: &ApiContext,
     call: &CallContext,
@@ -215,8 +217,8 @@ pub(crate) fn disabled(
     Some(stored::PutEndpoint { endpoint: endpoint.encode_to_vec().into(), ..stored.clone() })
 }
 
-/// Disables endpoints that respond with 410 Gone, until the node stops. It records that in the catalog, so that every node
-/// knows, even after a restart.
+/// Disables endpoints that respond with 410 Gone, until the node stops. It records that in the
+/// catalog, so that every node knows, even after a restart.
 pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::UnboundedReceiver<Gone>) {
     while let Some(gone) = gone.recv().await {
         // An older owner would save the endpoint again instead of disabling it.

@@ -1,5 +1,5 @@
-//! Reserves places under entry rules' caps, at the catalog's owner. A node has one batch in flight, and
-//! the next one carries the reservations that have arrived meanwhile.
+//! Reserves places under entry rules' caps, at the catalog's owner. A node has one batch in flight,
+//! and the next one carries the reservations that have arrived meanwhile.
 
 use futures::future::join_all;
 use prost::Message;
@@ -26,7 +26,8 @@ type Outcome = Result<bool, String>;
 pub struct Reservations(Batcher<EntryReservation, Outcome>);
 
 impl Reservations {
-    /// Returns whether the reservation has a place. Repeating it is safe, because its ticket takes at most one.
+    /// Returns whether the reservation has a place. Repeating it is safe, because its ticket takes
+    /// at most one.
     pub async fn reserve(&self, api: &Arc<ApiContext>, wanted: EntryReservation) -> Outcome {
         let until = Instant::now() + WITHIN;
         loop {
@@ -64,7 +65,8 @@ async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Ou
         let Some(until) = batch.iter().map(|waiter| waiter.until).max() else {
             continue;
         };
-        // A request to an owner that has gone silent must not hold up the queue once another node takes over.
+        // A request to an owner that has gone silent must not hold up the queue once another node
+        // takes over.
         let owner = api.membership.catalog_owner();
         let given_up = async {
             while Instant::now() < until && api.membership.catalog_owner() == owner {

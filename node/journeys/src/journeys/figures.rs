@@ -1,4 +1,5 @@
-//! Collects the shards' counters, either exactly from their owners or approximately from local replicas.
+//! Collects the shards' counters, either exactly from their owners or approximately from local
+//! replicas.
 
 use crate::limits;
 use prost::Message;
@@ -21,7 +22,8 @@ use tonic::{Code, Status};
 /// How long an approximate count waits for shards without a local replica.
 const LOOSE_WITHIN: Duration = Duration::from_secs(1);
 
-/// The counters of a journey in every shard, linearizable, and the positions that they are exact for.
+/// The counters of a journey in every shard, linearizable, and the positions that they are exact
+/// for.
 ///
 /// # Errors
 /// A shard that no node answers for within the deadline.
@@ -75,8 +77,8 @@ pub async fn present(
     Ok((all, positions, missing))
 }
 
-/// Approximate counters for a journey, or for all if its name is empty. They come from local replicas, or else from owners that
-/// respond promptly.
+/// Approximate counters for a journey, or for all if its name is empty. They come from local
+/// replicas, or else from owners that respond promptly.
 pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journey: &str) -> Tally {
     let until = call.until.min(Instant::now() + LOOSE_WITHIN);
     let call = &CallContext { until, ..*call };

@@ -42,7 +42,8 @@ impl Message {
         (&self.stage, self.kind, &self.label) == (&other.stage, other.kind, &other.label)
     }
 
-    /// Finds this message of the version `own` among those of the version `shown`: unchanged, moved, or else edited.
+    /// Finds this message of the version `own` among those of the version `shown`: unchanged,
+    /// moved, or else edited.
     fn find_in(&self, own: &[Message], shown: &[Message]) -> Option<usize> {
         let is_edited = |other: &Message| {
             (&self.place, self.kind) == (&other.place, other.kind)
@@ -79,7 +80,8 @@ pub fn stage_and_label(
     Some((message.stage, message.label))
 }
 
-/// The counts of one version, or of all for version 0. Messages that the live version no longer has come last, without a place.
+/// The counts of one version, or of all for version 0. Messages that the live version no longer has
+/// come last, without a place.
 pub(super) fn message_counts(
     journey: &JourneyView,
     tally: &Tally,

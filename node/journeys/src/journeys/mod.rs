@@ -1,6 +1,7 @@
 //! The Journeys service: validation, publishing, listing, activation, reports and endpoints.
 //!
-//! The catalog is read locally and changed on its owner. Endpoint state is collected from all nodes.
+//! The catalog is read locally and changed on its owner. Endpoint state is collected from all
+//! nodes.
 
 mod copy;
 mod copy_templates;
@@ -87,7 +88,8 @@ impl JourneysService {
         }
     }
 
-    /// A file keeps the syntax of its newest published version, so that publishing it again does not change its meaning.
+    /// A file keeps the syntax of its newest published version, so that publishing it again does
+    /// not change its meaning.
     fn syntax_of(&self, space: &str, text: &str) -> Syntax {
         let view = self.api.catalog.newest();
         let same = view

@@ -1,4 +1,5 @@
-//! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions. It changes nothing.
+//! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions.
+//! It changes nothing.
 
 use super::figures;
 use sha2::Digest;
@@ -21,8 +22,8 @@ pub(crate) struct Numbered {
     pub(crate) unchanged: bool,
 }
 
-/// Numbers a text among the published `versions`, each with its hash. The same text is the same version. If 0.3.0 published
-/// it a second time, as Liquid, the later version counts.
+/// Numbers a text among the published `versions`, each with its hash. The same text is the same
+/// version. If 0.3.0 published it a second time, as Liquid, the later version counts.
 pub(crate) fn numbered<'a>(
     versions: impl Iterator<Item = (u32, &'a [u8])>,
     live: u32,

@@ -24,7 +24,8 @@ impl JourneysService {
     /// The checks that run before the request is forwarded to the catalog's owner.
     ///
     /// # Errors
-    /// Something is too long, or a node of an earlier version would ignore it or could not run the journey.
+    /// Something is too long, or a node of an earlier version would ignore it or could not run the
+    /// journey.
     pub(crate) async fn can_publish(
         &self,
         _: &CallContext,
@@ -53,7 +54,8 @@ impl JourneysService {
         if request.expected_live.is_some() {
             drafts::owner_knows(&self.api)?;
         }
-        // During an upgrade the owner of the catalog may run a release that knows nothing of feature levels.
+        // During an upgrade the owner of the catalog may run a release that knows nothing of
+        // feature levels.
         if self.api.catalog.level().get() < NEWEST_LEVEL {
             let space = workspace(&request.workspace)?;
             if let Ok(checked) = self.compile(space, request.text.clone()).await? {

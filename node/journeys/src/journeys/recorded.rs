@@ -40,7 +40,8 @@ struct Awaited {
     occurred: Time,
 }
 
-/// Everything that is recorded of a customer: their signals, and the results of actions that the journey awaited.
+/// Everything that is recorded of a customer: their signals, and the results of actions that the
+/// journey awaited.
 ///
 /// # Errors
 /// It cannot be read.
@@ -149,7 +150,8 @@ impl Recorded {
         self.steps.push(ReplayStep::Signal(signal));
     }
 
-    /// Records the results of awaited actions. Each comes as long after its action as it originally did.
+    /// Records the results of awaited actions. Each comes as long after its action as it originally
+    /// did.
     fn results(&mut self, execution: &str, events: &[Event], at: Time, occurred: Time) {
         for event in events {
             match &event.what {

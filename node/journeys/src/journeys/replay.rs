@@ -1,5 +1,5 @@
-//! `Journeys.Replay`, which runs recorded inputs through the live version and a new definition. Each shard's owner
-//! replays its own customers, and nothing is changed.
+//! `Journeys.Replay`, which runs recorded inputs through the live version and a new definition.
+//! Each shard's owner replays its own customers, and nothing is changed.
 
 use super::recorded::{Recorded, of_timeline, recorded};
 use super::trial::{audiences, room};
@@ -181,8 +181,8 @@ fn of_shard(
     Ok(response)
 }
 
-/// The key and inputs of the customer that a record belongs to; `None` if another of their records replays them. This
-/// blocks while it reads linked records from other shards.
+/// The key and inputs of the customer that a record belongs to; `None` if another of their records
+/// replays them. This blocks while it reads linked records from other shards.
 fn inputs(
     shard: &Arc<Shard>,
     asked: &Asked,
@@ -250,7 +250,8 @@ fn holds(
 
 type CustomerPosition = (u64, Identifier);
 
-/// Returns the customers whose executions started most recently, up to a limit, and whether there are more.
+/// Returns the customers whose executions started most recently, up to a limit, and whether there
+/// are more.
 fn customers(
     shard: &Arc<Shard>,
     asked: &Asked,
@@ -288,7 +289,8 @@ fn customers(
 #[derive(Default)]
 struct LeftOut(BTreeMap<String, (u64, Option<v1::Identifier>)>);
 
-/// The maximum number of distinct reasons per shard. Errors about endless loops name the customer, so each is distinct.
+/// The maximum number of distinct reasons per shard. Errors about endless loops name the customer,
+/// so each is distinct.
 const REASONS: usize = 20;
 
 impl LeftOut {

@@ -2,7 +2,8 @@
 
 use sojourn_proto::{stored, v1};
 
-/// The rollout after publishing `version` for `share` percent of new executions; `None` if all of them get it.
+/// The rollout after publishing `version` for `share` percent of new executions; `None` if all of
+/// them get it.
 ///
 /// # Errors
 /// There is no other version for the remaining customers.

@@ -1,4 +1,5 @@
-//! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a deleted journey back.
+//! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a
+//! deleted journey back.
 
 use super::{JourneysService, published, refuse_generated};
 use crate::audiences::usage;
@@ -135,7 +136,8 @@ impl JourneysService {
         Ok(self.info(call, space, &journey).await)
     }
 
-    /// Cancels the enrolments that are waiting for a paused journey. This precedes its change of state, so no member gets in.
+    /// Cancels the enrolments that are waiting for a paused journey. This precedes its change of
+    /// state, so no member gets in.
     async fn cancel_enrolments(
         &self,
         call: &CallContext,
@@ -155,7 +157,8 @@ impl JourneysService {
         Ok(())
     }
 
-    /// Checks that a deleted journey's audiences still exist. They may have been deleted in the meantime.
+    /// Checks that a deleted journey's audiences still exist. They may have been deleted in the
+    /// meantime.
     pub(super) fn check_return(
         &self,
         state: &CatalogState,

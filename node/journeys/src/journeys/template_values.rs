@@ -1,5 +1,5 @@
-//! Warns of values that a template reads but a journey does not provide. Templates are not versioned with their journeys,
-//! so each must suit every version in use.
+//! Warns of values that a template reads but a journey does not provide. Templates are not
+//! versioned with their journeys, so each must suit every version in use.
 
 use super::{figures, templates};
 use sojourn_engine::actions::email::template::{Library, layout_name};
@@ -41,7 +41,8 @@ impl Gap {
     }
 }
 
-/// Names the variable, action result or fact that a path needs, unless the journey or the email's `with` provides it.
+/// Names the variable, action result or fact that a path needs, unless the journey or the email's
+/// `with` provides it.
 fn lacks(journey: &Compiled, with: Option<&Body>, path: &FactPath) -> Option<String> {
     let [root, name, ..] = path.0.as_slice() else {
         return None;
@@ -114,7 +115,8 @@ pub fn by_template(
     warnings
 }
 
-/// Adds warnings about a journey that was compiled from `text`, and about its other versions that still have customers.
+/// Adds warnings about a journey that was compiled from `text`, and about its other versions that
+/// still have customers.
 pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
     let library = api.actions.templates(space);
     let view = api.catalog.newest();

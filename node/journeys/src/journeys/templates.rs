@@ -1,4 +1,5 @@
-//! The templates that a journey uses, and the rules for saving one, which copying shares with the Templates service.
+//! The templates that a journey uses, and the rules for saving one, which copying shares with the
+//! Templates service.
 
 use super::drafts::{self, Saving};
 use crate::limits;
@@ -65,7 +66,8 @@ fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
         && (version == journey.live || Some(version) == previous)
 }
 
-/// Whether a computed name spells this one out, or has its fixed start and end, as `offer_{{ vars.plan }}` has for `offer_pro`.
+/// Whether a computed name spells this one out, or has its fixed start and end, as
+/// `offer_{{ vars.plan }}` has for `offer_pro`.
 fn can_produce(computed: &Template, name: &str) -> bool {
     let source = &computed.source;
     let written = computed.written().text;
@@ -83,7 +85,8 @@ fn can_produce(computed: &Template, name: &str) -> bool {
         && name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end))
 }
 
-/// Prepares to save a template or layout over the revision `expected`. This runs on the catalog's owner.
+/// Prepares to save a template or layout over the revision `expected`. This runs on the catalog's
+/// owner.
 ///
 /// # Errors
 /// Its layout does not exist, a template would become a layout or the reverse, or there is no room.

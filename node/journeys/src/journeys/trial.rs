@@ -1,5 +1,6 @@
-//! `Journeys.Try`: runs a test file against a journey that need not be published. No customer is read or changed and no
-//! action is performed, but emails are rendered and fail as they would in production.
+//! `Journeys.Try`: runs a test file against a journey that need not be published. No customer is
+//! read or changed and no action is performed, but emails are rendered and fail as they would in
+//! production.
 
 use crate::limits;
 use prost::Message;

@@ -8,8 +8,8 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Adds transition counts to a report on one version, or on all for version 0. Each version numbers its own transitions, so
-/// those of other versions are matched to the live one's.
+/// Adds transition counts to a report on one version, or on all for version 0. Each version numbers
+/// its own transitions, so those of other versions are matched to the live one's.
 pub(crate) fn add_ways(
     report: &mut v1::ReportResponse,
     journey: &JourneyView,

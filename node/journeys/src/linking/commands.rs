@@ -67,7 +67,8 @@ pub async fn link(
 /// Merges two customers even if they conflict, and returns the surviving key.
 ///
 /// # Errors
-/// Linking is off, an identifier is not listed, the customers exceed a limit together, or the merge did not finish in time.
+/// Linking is off, an identifier is not listed, the customers exceed a limit together, or the merge
+/// did not finish in time.
 pub async fn merge(
     api: &ApiContext,
     call: &CallContext,
@@ -82,8 +83,8 @@ pub async fn merge(
     router.merge(&settings, (from, into), by, command_id).await.map_err(failed)
 }
 
-/// Makes a linked identifier a customer again. Returns the key of the customer that it left, or the identifier itself if
-/// the command had already been completed.
+/// Makes a linked identifier a customer again. Returns the key of the customer that it left, or the
+/// identifier itself if the command had already been completed.
 ///
 /// # Errors
 /// Linking is off, the identifier is not linked, or the unlink did not finish in time.

@@ -151,7 +151,8 @@ impl LinkingService {
         request: v1::GetIdentitySettingsRequest,
     ) -> Result<v1::GetIdentitySettingsResponse, Status> {
         let (state, space) = (self.api.catalog.state(), workspace(&request.workspace)?);
-        // Any permission will do, because senders need the settings to keep a customer's signals in order.
+        // Any permission will do, because senders need the settings to keep a customer's signals in
+        // order.
         if call.caller.permissions(&state.access, space).is_empty() {
             return Err(sojourn_node_runtime::access::no_workspace(space));
         }

@@ -1,4 +1,5 @@
-//! `ListConflicts` and `Backfill`, which scan all customers. Each page covers part of one shard, on its owner.
+//! `ListConflicts` and `Backfill`, which scan all customers. Each page covers part of one shard, on
+//! its owner.
 
 use super::convert::conflict_to;
 use super::{CONCURRENCY, LinkingService, customer_or_empty, is_on, settings};
@@ -136,8 +137,9 @@ pub(crate) async fn backfill(
     api.owners.read(call, cursor.shard, &request, None, here, method).await
 }
 
-/// Links a customer's earlier identifiers, and returns the numbers of links and conflicts. A merge brings the other
-/// customer's unlinked identifiers with it, possibly to a record that has already been scanned, so those are linked too.
+/// Links a customer's earlier identifiers, and returns the numbers of links and conflicts. A merge
+/// brings the other customer's unlinked identifiers with it, possibly to a record that has already
+/// been scanned, so those are linked too.
 async fn link_all(
     api: &ApiContext,
     call: &CallContext,

@@ -56,7 +56,8 @@ impl CheckedMigration {
 /// Checks a migration between two published versions of a journey.
 ///
 /// # Errors
-/// The journey, a version or an audience of the new version does not exist, or the stage map or share is invalid.
+/// The journey, a version or an audience of the new version does not exist, or the stage map or
+/// share is invalid.
 pub(crate) fn validate(
     api: &ApiContext,
     workspace: &str,

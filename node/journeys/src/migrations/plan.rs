@@ -1,4 +1,5 @@
-//! `Journeys.PlanMigration`, which tries a migration on copies of the executions. It changes nothing.
+//! `Journeys.PlanMigration`, which tries a migration on copies of the executions. It changes
+//! nothing.
 
 use super::summary::{self, Summary};
 use super::{CheckedMigration, required, validate};
@@ -45,7 +46,8 @@ impl JourneysService {
         }
         let filter = Filter::of(space, Some(wanted)).await?;
         let filter = &Arc::new(filter.with_linked(&self.api, &call).await?);
-        // Shards take turns, so each gets only part of the time for trying its executions. Counting them is cheap.
+        // Shards take turns, so each gets only part of the time for trying its executions. Counting
+        // them is cheap.
         let shards = call.shards(0, self.api.shards.count()).count();
         let slice = call.left() / u32::try_from(shards.max(4)).unwrap_or(u32::MAX) * 3 / 4;
         let here = |shard: Arc<Shard>, until| {
@@ -140,7 +142,8 @@ impl Trial<'_> {
             None => Ok(Filled::default()),
             Some(mut backfill) => {
                 read_backfill::from_history(self.shard, (hash, known), id, &mut backfill)?;
-                // An adopted execution's earlier signals are on another shard, so it counts as not examined.
+                // An adopted execution's earlier signals are on another shard, so it counts as not
+                // examined.
                 if execution.origin.is_some() && !backfill.has_start() {
                     return Ok(());
                 }

@@ -77,8 +77,9 @@ fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task 
 /// The due and opening times of a task, as [`first`] compares them.
 type Rank = (i64, i64);
 
-/// Reads a shard's tasks in order, until they can no longer be on the page. `best` has the ranks and IDs of the first
-/// tasks that this node has found in any shard: one more than a page, to show that there are more.
+/// Reads a shard's tasks in order, until they can no longer be on the page. `best` has the ranks
+/// and IDs of the first tasks that this node has found in any shard: one more than a page, to show
+/// that there are more.
 fn of_shard(
     shard: &Shard,
     space: &str,

@@ -1,4 +1,5 @@
-//! Predicts where completing a task takes the customer, by deciding the command without committing it.
+//! Predicts where completing a task takes the customer, by deciding the command without committing
+//! it.
 
 use super::{TasksService, completion, named};
 use crate::executions::{Found, Target, find, read_target, target};

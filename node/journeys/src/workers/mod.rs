@@ -1,5 +1,5 @@
-//! The Workers service, which delivers `call` actions to workers. Any node can serve a worker, taking calls from the
-//! work boards of all nodes.
+//! The Workers service, which delivers `call` actions to workers. Any node can serve a worker,
+//! taking calls from the work boards of all nodes.
 
 mod register;
 mod stream;
@@ -79,7 +79,8 @@ impl CallId {
     }
 }
 
-/// Finds a pending call at the record with this hash, or redirects to where its execution has moved.
+/// Finds a pending call at the record with this hash, or redirects to where its execution has
+/// moved.
 async fn find_call(
     shard: &Arc<Shard>,
     workspace: &str,
@@ -121,7 +122,8 @@ fn attempt_at(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
     })
 }
 
-/// A call as its worker gets it. This is the moment of sending, so a call that contacts the customer is checked here.
+/// A call as its worker gets it. This is the moment of sending, so a call that contacts the
+/// customer is checked here.
 async fn hand_out(
     api: &Arc<ApiContext>,
     shard: Arc<Shard>,
@@ -356,13 +358,15 @@ impl WorkersService {
             accepted,
             why: why.to_owned(),
         };
-        // A new owner may not have put this call on its work board yet, but has it in the customer's record.
+        // A new owner may not have put this call on its work board yet, but has it in the
+        // customer's record.
         let space = workspace(&request.workspace)?;
         let found = find_call(&shard, space, hash, &id).await?;
         if let Some(Came::ExtendMs(ms)) = given.what {
             let until = clock::wall().plus(Span(i64::from(ms.min(LEASE_MS_MOST)) * 1_000));
             let work = &shard.work;
-            // A call that was taken before a handover or a merge has no lease here, but is not offered until it is due.
+            // A call that was taken before a handover or a merge has no lease here, but is not
+            // offered until it is due.
             if let Some(item) = found.filter(|item| item.attempt == id.attempt)
                 && let Some(due) = owed(&shard, &item).and_then(|owed| owed.next)
                 && due > clock::wall()

@@ -59,7 +59,8 @@ impl WorkersService {
         answers: mpsc::Sender<Result<v1::WorkResponse, Status>>,
     ) {
         let capacity = (subscribe.capacity as usize).clamp(1, MOST);
-        // Unanswered calls count even after their leases expire, since the worker is still busy with them or hung.
+        // Unanswered calls count even after their leases expire, since the worker is still busy
+        // with them or hung.
         let mut has: HashSet<String> = HashSet::new();
         let say = async |what| answers.send(Ok(v1::WorkResponse { what: Some(what) })).await;
         let membership = &self.api.membership;

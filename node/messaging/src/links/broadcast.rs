@@ -8,7 +8,8 @@ use sojourn_node_runtime::signals::send_own;
 use sojourn_proto::v1;
 
 impl Visit {
-    /// Counts the reader's opt-out, once per email, if the email is a broadcast's. A failure affects only the count.
+    /// Counts the reader's opt-out, once per email, if the email is a broadcast's. A failure
+    /// affects only the count.
     pub async fn count_opt_out(&self) {
         let is_broadcast = broadcast::of_journey(&self.link.text("journey")).is_some();
         let recipient = self.recipient.as_ref();

@@ -1,4 +1,5 @@
-//! The page behind a `subscribe:TOPIC` link. Only its button subscribes, because link scanners open the link too.
+//! The page behind a `subscribe:TOPIC` link. Only its button subscribes, because link scanners open
+//! the link too.
 
 use super::page::Page;
 use super::visit::Visit;

@@ -70,7 +70,8 @@ pub async fn opened(
     (HEADERS, [(header::CONTENT_TYPE, "image/gif")], PIXEL).into_response()
 }
 
-/// A tracked link is followed. Mail filters check links with HEAD, which is redirected but not counted.
+/// A tracked link is followed. Mail filters check links with HEAD, which is redirected but not
+/// counted.
 pub async fn clicked(
     State(api): State<Arc<ApiContext>>,
     Path(token): Path<String>,
@@ -109,8 +110,9 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
     let agent = String::from_utf8_lossy(agent.map_or(&[][..], |agent| agent.as_bytes()));
     let agent: String = agent.chars().take(USER_AGENT_CHARS).collect();
     let mut data = link.about.clone();
-    // Repeats have the same id and count once. A scanner must not use up the id of the reader's own visit, so the id also
-    // depends on who visits, and on whether the message has only just arrived.
+    // Repeats have the same id and count once. A scanner must not use up the id of the reader's own
+    // visit, so the id also depends on who visits, and on whether the message has only just
+    // arrived.
     let mut visitor = String::new();
     if let Some(sent_at) = link.sent_at() {
         let seconds = clock::wall().since(sent_at).0.max(0) / 1_000_000;
@@ -135,7 +137,8 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
         ..v1::Signal::default()
     };
     let signals = if matches!(kind, LinkKind::Clicked) {
-        // Many readers block images, so a click implies an open. The customer ignores it if the email has been opened.
+        // Many readers block images, so a click implies an open. The customer ignores it if the
+        // email has been opened.
         let mut implied = data.clone();
         implied.insert(FROM_CLICK.to_owned(), Value::Bool(true));
         data.insert("url".to_owned(), Value::String(link.destination()));

@@ -1,4 +1,5 @@
-//! Looks up what a link does not say itself: the execution that sent its email, and its customer as they are now.
+//! Looks up what a link does not say itself: the execution that sent its email, and its customer as
+//! they are now.
 
 use crate::suppressions::topics::resolve;
 use sojourn_engine::actions::email::links::{MailLink, Provenance};
@@ -64,7 +65,8 @@ impl Origin {
     }
 }
 
-/// The address in the sender's timeline, for a link from before feature level 8, which does not carry it.
+/// The address in the sender's timeline, for a link from before feature level 8, which does not
+/// carry it.
 pub(super) async fn recorded_address(api: &Arc<ApiContext>, link: &MailLink) -> Option<String> {
     let number: u64 = link.key.split('.').nth(1)?.parse().ok()?;
     let service = ExecutionsService { api: api.clone() };

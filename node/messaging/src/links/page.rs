@@ -57,7 +57,8 @@ impl<'a> Page<'a> {
         self.form(&inputs, label);
     }
 
-    /// Adds a checkbox for each topic. The form says which were ticked, so that saving changes only what the reader changed.
+    /// Adds a checkbox for each topic. The form says which were ticked, so that saving changes only
+    /// what the reader changed.
     pub fn topics(&mut self, topics: &[(&Topic, bool)]) {
         let mut html =
             format!("{}<fieldset><legend>{}</legend>", hidden("action", "save"), self.words.choose);

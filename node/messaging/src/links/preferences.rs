@@ -102,7 +102,8 @@ pub async fn show(
     page.respond(StatusCode::OK, &heading)
 }
 
-/// Handles one of the page's forms, or a mail client's one-click request. Success is reported only once it is durable.
+/// Handles one of the page's forms, or a mail client's one-click request. Success is reported only
+/// once it is durable.
 pub async fn submit(
     State(api): State<Arc<ApiContext>>,
     Path(token): Path<String>,

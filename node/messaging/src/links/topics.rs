@@ -33,7 +33,8 @@ impl Visit {
         Ok(offered.collect())
     }
 
-    /// Unsubscribes the reader from topics, and returns the time of the opt-outs, which an undo needs.
+    /// Unsubscribes the reader from topics, and returns the time of the opt-outs, which an undo
+    /// needs.
     pub async fn leave(&self, topics: &[String]) -> Result<Option<i64>, Status> {
         let request = SetTopicsRequest { unsubscribe: topics.to_vec(), ..Default::default() };
         let after = self.change(self.reader(), request).await?;
@@ -54,7 +55,8 @@ impl Visit {
         self.change(self.reader(), request).await.map(drop)
     }
 
-    /// Subscribes the reader to topics. An address that the customer no longer has cannot consent for them.
+    /// Subscribes the reader to topics. An address that the customer no longer has cannot consent
+    /// for them.
     pub async fn join(&self, topics: &[String]) -> Result<(), Status> {
         let mut who = self.reader();
         match self.customer() {

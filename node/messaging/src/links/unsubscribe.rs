@@ -1,8 +1,9 @@
 //! A reader's opt-out from everything, and its undo.
 //!
-//! An undo must not lift anything that someone else recorded. So an opt-out gets a note on the suppression list only if nothing
-//! else stopped mail to the reader, and the note has a fingerprint of the customer's consent and identifiers. A later opt-out
-//! replaces the note or changes the fingerprint, as does a merge.
+//! An undo must not lift anything that someone else recorded. So an opt-out gets a note on the
+//! suppression list only if nothing else stopped mail to the reader, and the note has a fingerprint
+//! of the customer's consent and identifiers. A later opt-out replaces the note or changes the
+//! fingerprint, as does a merge.
 
 use super::visit::{Recipient, Visit};
 use crate::suppressions::READER;
@@ -75,7 +76,8 @@ impl Visit {
     fn note(&self, customer: Option<&Customer>) -> String {
         let mut facts = vec![self.link.customer.to_string()];
         if let Some(customer) = customer {
-            // An undo gives its consent the opt-out's time, so one that failed halfway can be repeated.
+            // An undo gives its consent the opt-out's time, so one that failed halfway can be
+            // repeated.
             let stated = unsubscribed_at(customer).or(resubscribed_at(customer));
             facts.extend(stated.map(|at| at.0.to_string()));
             facts.extend(customer.owned().map(ToString::to_string));
@@ -93,8 +95,9 @@ impl Visit {
         }
     }
 
-    /// Opts out the customer who received the email, if one did, and suppresses the address, which many customers may share.
-    /// Each is attempted even if the other fails, because either is enough to stop mail to the address.
+    /// Opts out the customer who received the email, if one did, and suppresses the address, which
+    /// many customers may share. Each is attempted even if the other fails, because either is
+    /// enough to stop mail to the address.
     pub async fn opt_out(&self) -> Result<(), Status> {
         let record = async {
             match &self.recipient {
@@ -121,7 +124,8 @@ impl Visit {
         recorded
     }
 
-    /// Lifts the reader's own opt-out, if nothing has been added to it. Returns whether they get mail now.
+    /// Lifts the reader's own opt-out, if nothing has been added to it. Returns whether they get
+    /// mail now.
     pub async fn undo_opt_out(&self) -> Result<bool, Status> {
         let before = self.consent(self.customer()).await?;
         let Some(entry) = before.undoable else {
@@ -148,14 +152,16 @@ impl Visit {
         Ok(!self.consent(customer.as_deref()).await?.is_unsubscribed)
     }
 
-    /// Records an opt-out on the customer, or undoes the one with the time `undone`. Any later opt-out overrides the undo.
+    /// Records an opt-out on the customer, or undoes the one with the time `undone`. Any later
+    /// opt-out overrides the undo.
     async fn tell(&self, recipient: &Recipient, undone: Option<i64>) -> Result<(), Status> {
         let (kind, word) = match undone {
             None => (UNSUBSCRIBED_SIGNAL, "unsubscribed"),
             Some(_) => (SUBSCRIBED_SIGNAL, "subscribed"),
         };
         let signal = v1::Signal {
-            // Every request counts (RFC 8058): the reader may have subscribed again since the last one.
+            // Every request counts (RFC 8058): the reader may have subscribed again since the last
+            // one.
             id: format!("{}.{word}.{}", self.link.key, clock::wall().0),
             source: "sojourn".to_owned(),
             r#type: kind.to_owned(),

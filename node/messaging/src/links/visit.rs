@@ -65,14 +65,16 @@ impl Visit {
         self.recipient.as_ref()?.customer.as_deref()
     }
 
-    /// The email's topic. A link without one, or whose topic has been removed, stands for everything.
+    /// The email's topic. A link without one, or whose topic has been removed, stands for
+    /// everything.
     pub fn topic(&self) -> Option<&Topic> {
         self.policy.topic(&self.link.text("topic"))
     }
 
     async fn look_up(&mut self) -> Result<(), Status> {
         let origin = Origin::of(&self.api, &self.link).await?;
-        // The list also hashes the addresses that it knows to be erased, which covers an erasure that is in progress.
+        // The list also hashes the addresses that it knows to be erased, which covers an erasure
+        // that is in progress.
         if origin.sender.is_none() && self.was_erased(&self.link.customer, Time(0)) {
             self.listed_address =
                 self.address.as_ref().map(|address| hashed_address(&self.link.workspace, address));
@@ -109,7 +111,8 @@ impl Visit {
             return Some((address, origin.issued(link)));
         }
         let provenance = origin.provenance(&self.api, link);
-        // Without a list, or an address to put on it, only the customer's record can stop these emails.
+        // Without a list, or an address to put on it, only the customer's record can stop these
+        // emails.
         let can_list =
             self.api.catalog.level().has(Feature::Suppressions) && self.address.is_some();
         (provenance.reader == Reader::Customer || is_own_address(&to, customer) || !can_list)

@@ -1,4 +1,5 @@
-//! The Pictures service, and the route that serves them. Pictures are in the catalog, so every node and backup has them.
+//! The Pictures service, and the route that serves them. Pictures are in the catalog, so every node
+//! and backup has them.
 
 mod register;
 

@@ -1,6 +1,8 @@
-//! The Sending service, which pauses, resumes and discards the outgoing messages of a workspace or the cluster.
+//! The Sending service, which pauses, resumes and discards the outgoing messages of a workspace or
+//! the cluster.
 //!
-//! Pauses are stored in the catalog ([`sojourn_engine::catalog::sending`]), and the owner of each shard enforces them.
+//! Pauses are stored in the catalog ([`sojourn_engine::catalog::sending`]), and the owner of each
+//! shard enforces them.
 
 mod change;
 mod register;

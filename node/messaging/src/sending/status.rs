@@ -97,7 +97,8 @@ pub(crate) struct WaitingEmails {
     pub is_partial: bool,
 }
 
-/// Looks for the emails that name a template, for up to three quarters of the call's remaining time.
+/// Looks for the emails that name a template, for up to three quarters of the call's remaining
+/// time.
 pub(crate) async fn emails_with_template(
     api: &SendingService,
     call: &CallContext,

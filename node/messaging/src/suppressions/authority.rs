@@ -14,7 +14,8 @@ use tonic::Status;
 /// The actor of the changes that Sojourn makes itself.
 pub(super) const SOJOURN: &str = "sojourn";
 
-/// Answers through the node's services. Those are built later than the shards, which hold this, and are not kept alive by it.
+/// Answers through the node's services. Those are built later than the shards, which hold this, and
+/// are not kept alive by it.
 #[derive(Default)]
 pub struct ClusterAuthority {
     api: OnceLock<Weak<ApiContext>>,

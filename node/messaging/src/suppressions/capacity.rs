@@ -1,4 +1,5 @@
-//! The size limit of the suppression lists. It never applies to opt-outs, complaints or bounces, however they arrive.
+//! The size limit of the suppression lists. It never applies to opt-outs, complaints or bounces,
+//! however they arrive.
 
 use crate::limits::SUPPRESSIONS;
 use sojourn_proto::v1::SuppressionReason;

@@ -1,4 +1,5 @@
-//! Opt-outs and consent, which are recorded both on the customer and, by address, in the suppression list.
+//! Opt-outs and consent, which are recorded both on the customer and, by address, in the
+//! suppression list.
 
 use super::authority::entries_of;
 use super::{listing, topics};
@@ -90,7 +91,8 @@ pub(super) async fn set(
         Box::pin(end_inherited(api, space, &named)).await?;
     }
     let mut response = v1::SetConsentResponse::default();
-    // The record's own flag stops text messages, and a later `email.subscribed` could not lift a number's entry.
+    // The record's own flag stops text messages, and a later `email.subscribed` could not lift a
+    // number's entry.
     let names: &[&str] = if request.subscribed { &ADDRESSES } else { &[EMAIL] };
     for address in addresses(api, space, key, names).await? {
         if !request.subscribed {

@@ -27,7 +27,8 @@ const NOTE_BYTES: usize = 200;
 const PAGE: usize = 100;
 const PAGE_MAX: usize = 1_000;
 
-/// Whether a node is adding an erased customer's opt-out or consent, which clients can neither see nor change.
+/// Whether a node is adding an erased customer's opt-out or consent, which clients can neither see
+/// nor change.
 fn is_internal(call: &CallContext, entry: &Suppression) -> bool {
     call.caller.via == Via::Node && is_lasting(entry)
 }
@@ -48,7 +49,8 @@ fn validate(
         if given.reason() != SuppressionReason::Unsubscribed {
             return Err("only an entry with the reason `unsubscribed` can have a topic".to_owned());
         }
-        // This catches typos. An exported opt-out, which has a time, is kept even if its topic is not defined yet.
+        // This catches typos. An exported opt-out, which has a time, is kept even if its topic is
+        // not defined yet.
         if given.at <= 0 {
             super::topics::check_known(api, space, &given.topic)?;
         }
@@ -124,13 +126,15 @@ pub(crate) async fn add(
                 Some(_) => response.existing += 1,
                 None => response.added += 1,
             }
-            // The latest time is kept, because an opt-out must outlast any consent that came before it.
+            // The latest time is kept, because an opt-out must outlast any consent that came before
+            // it.
             if since.is_none_or(|since| since < entry.at) {
                 changed.insert(key, entry);
             } else if let Some(own) = known.filter(|known| {
                 known.actor == super::READER && known.at > entry.at && by != super::READER
             }) {
-                // The reader's entry now stands for this opt-out too, so they can no longer undo it.
+                // The reader's entry now stands for this opt-out too, so they can no longer undo
+                // it.
                 changed.insert(key, Suppression { at: own.at + 1, ..entry });
             }
         }
@@ -182,7 +186,8 @@ pub(super) fn matching(state: &CatalogState, space: &str, address: &str) -> Vec<
     }
 }
 
-/// Narrows the matches of a number without a calling code, so that removing it cannot lift the opt-outs of several people.
+/// Narrows the matches of a number without a calling code, so that removing it cannot lift the
+/// opt-outs of several people.
 pub(super) fn of_one_number(
     state: &CatalogState,
     space: &str,
@@ -317,7 +322,8 @@ pub(super) async fn list(
     page.await.map_err(|e| Status::internal(e.to_string()))
 }
 
-/// The entries that a restore could list only by their hash, if a search is for their whole address.
+/// The entries that a restore could list only by their hash, if a search is for their whole
+/// address.
 fn restored_entries(state: &CatalogState, space: &str, search: &str) -> Vec<Suppression> {
     let Ok(address) = state.listed_form(space, search) else {
         return Vec::new();

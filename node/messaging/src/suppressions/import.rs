@@ -87,7 +87,8 @@ pub(super) async fn import(
     }
 }
 
-/// Reads until the call's deadline at most, and keeps the turn meanwhile even if the caller gives up.
+/// Reads until the call's deadline at most, and keeps the turn meanwhile even if the caller gives
+/// up.
 async fn reading<T: Send + 'static>(
     call: &CallContext,
     turn: &Arc<OwnedSemaphorePermit>,

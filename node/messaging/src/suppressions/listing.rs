@@ -52,7 +52,8 @@ pub(super) async fn get(
     Ok(api.catalog.state().listing(space, &who, policy.as_deref()))
 }
 
-/// Asks an owner that may not have `GetListing`. Only inherited opt-outs come from this node's copy.
+/// Asks an owner that may not have `GetListing`. Only inherited opt-outs come from this node's
+/// copy.
 async fn from_earlier_release(
     api: &ApiContext,
     call: &CallContext,

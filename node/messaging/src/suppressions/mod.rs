@@ -1,5 +1,5 @@
-//! The Suppressions service. The list is part of the catalog, and the catalog's owner answers reads too, so that they
-//! include every acknowledged change.
+//! The Suppressions service. The list is part of the catalog, and the catalog's owner answers reads
+//! too, so that they include every acknowledged change.
 
 pub(super) mod authority;
 mod capacity;
@@ -41,7 +41,8 @@ fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
     }
 }
 
-/// An owner that runs an earlier release would ignore a request's topic, and act on full opt-outs instead.
+/// An owner that runs an earlier release would ignore a request's topic, and act on full opt-outs
+/// instead.
 fn require_topics(api: &ApiContext, has_topic: bool) -> Result<(), Status> {
     if has_topic { api.require(Feature::Topics) } else { Ok(()) }
 }

@@ -1,6 +1,8 @@
-//! What a program that may only send signals can add to the suppression list: the entries that a signal import finds.
+//! What a program that may only send signals can add to the suppression list: the entries that a
+//! signal import finds.
 //!
-//! A signal of any source can opt a customer out, but cannot stop their `required` messages. The same holds here.
+//! A signal of any source can opt a customer out, but cannot stop their `required` messages. The
+//! same holds here.
 
 use super::{SuppressionsService, add};
 use crate::limits::SUPPRESSIONS_AT_ONCE;

@@ -1,4 +1,5 @@
-//! Reads and changes a person's topics. The receiving node looks up the customer, and the catalog's owner does the rest.
+//! Reads and changes a person's topics. The receiving node looks up the customer, and the catalog's
+//! owner does the rest.
 
 use super::{SuppressionsService, entries, or_empty};
 use crate::limits;
@@ -77,7 +78,8 @@ fn local_choices(api: &ApiContext, space: &str, who: &Subscriber) -> Vec<TopicCh
     api.catalog.state().topic_choices(space, &policy, who)
 }
 
-/// Makes a request's changes for `who`, instead of the person that it names, and returns their topics.
+/// Makes a request's changes for `who`, instead of the person that it names, and returns their
+/// topics.
 pub(crate) async fn set(
     api: &ApiContext,
     call: &CallContext,
@@ -117,7 +119,8 @@ fn journey_using(
     Some(user.name.clone())
 }
 
-/// Refuses a misspelt topic. A topic that has left the policy is accepted for as long as a journey can send it.
+/// Refuses a misspelt topic. A topic that has left the policy is accepted for as long as a journey
+/// can send it.
 pub(super) fn check_known(api: &ApiContext, space: &str, topic: &str) -> Result<(), String> {
     let policy = policy(api, space);
     match policy.require_topic(topic) {
@@ -169,7 +172,8 @@ async fn set_here(
         };
         let keys = who.keys(space);
         let mut add = Vec::new();
-        // A customer's own entries stop their text messages too, and a household may share a number.
+        // A customer's own entries stop their text messages too, and a household may share a
+        // number.
         let is_listed =
             |address: &&String| keys.is_empty() || address.contains('@') || is_hashed(address);
         for topic in &request.unsubscribe {
@@ -180,7 +184,8 @@ async fn set_here(
             }
         }
         for topic in request.subscribe.iter().filter(|_| request.undo_at.is_none()) {
-            // Only the customer's key gets the subscription, so that an unlink cannot pass it to someone else.
+            // Only the customer's key gets the subscription, so that an unlink cannot pass it to
+            // someone else.
             add.extend(keys.first().map(|key| entry(key, JOINED, topic)));
         }
         let is_lifted = |entry: &Suppression| {
@@ -211,7 +216,8 @@ async fn set_here(
     Ok(v1::SetTopicsResponse { topics: local_choices(api, space, who) })
 }
 
-/// Tells a customer's timeline and journeys which of a request's changes took effect. They hold even if this fails.
+/// Tells a customer's timeline and journeys which of a request's changes took effect. They hold
+/// even if this fails.
 pub(crate) async fn announce(
     api: &ApiContext,
     (key, known_since): (&Identifier, Time),
@@ -317,7 +323,8 @@ impl SuppressionsService {
     }
 }
 
-/// Checks that the cluster can use a new policy's topics and caps, and returns warnings about topics that it removes.
+/// Checks that the cluster can use a new policy's topics and caps, and returns warnings about
+/// topics that it removes.
 pub(crate) fn check_policy(
     api: &ApiContext,
     space: &str,

@@ -1,4 +1,5 @@
-//! Reads the inbox of a sandbox, `dev` or `demo`. Each node keeps what it collected, so a request goes to all of them.
+//! Reads the inbox of a sandbox, `dev` or `demo`. Each node keeps what it collected, so a request
+//! goes to all of them.
 
 use futures::future::join_all;
 use sojourn_engine::actions::email::Relay;

@@ -1,4 +1,5 @@
-//! The Templates service. Templates and contact policies are stored in the catalog, so every node has them.
+//! The Templates service. Templates and contact policies are stored in the catalog, so every node
+//! has them.
 
 mod inbox;
 mod preview;
@@ -39,7 +40,8 @@ fn policy_to(policy: &CatalogDraft) -> v1::ContactPolicy {
 }
 
 impl TemplatesService {
-    /// Checks that every node can read a contact policy, and returns warnings about names that limit nothing.
+    /// Checks that every node can read a contact policy, and returns warnings about names that
+    /// limit nothing.
     fn validate_policy(&self, space: &str, text: &str) -> Result<Vec<String>, Status> {
         if text.trim().is_empty() {
             return crate::suppressions::topics::check_policy(

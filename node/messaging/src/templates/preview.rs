@@ -1,5 +1,5 @@
-//! `Templates.Preview` and `SendTest`: a template as one customer would get it. A real customer's preview is rendered where that
-//! customer is, so it sees the same state as a send.
+//! `Templates.Preview` and `SendTest`: a template as one customer would get it. A real customer's
+//! preview is rendered where that customer is, so it sees the same state as a send.
 
 use super::saved::not_found;
 use crate::limits;
@@ -47,8 +47,8 @@ struct Preview {
 /// Renders the preview that a request asks for.
 ///
 /// # Errors
-/// The request is not valid, or its template, customer or execution does not exist. A template that cannot be rendered is
-/// not an error of the call: the response says why.
+/// The request is not valid, or its template, customer or execution does not exist. A template that
+/// cannot be rendered is not an error of the call: the response says why.
 pub(super) async fn render(
     api: &Arc<ApiContext>,
     call: &CallContext,
@@ -112,8 +112,8 @@ pub(super) async fn render(
 /// Sends a preview to one address, through this node's relay.
 ///
 /// # Errors
-/// As [`render`]; or there is no relay, the template cannot be rendered, sending is paused, or the relay did not
-/// accept the message.
+/// As [`render`]; or there is no relay, the template cannot be rendered, sending is paused, or the
+/// relay did not accept the message.
 pub(super) async fn send_test(
     api: &Arc<ApiContext>,
     call: &CallContext,
@@ -195,7 +195,8 @@ impl Preview {
         let mut rendered =
             preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
         rendered.warnings.extend(self.unset_attributes(&rendered.template));
-        // Sample attributes must not let someone who cannot view customers look up an address in the list.
+        // Sample attributes must not let someone who cannot view customers look up an address in
+        // the list.
         let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
         if is_unsubscribed && rendered.email.is_some() {
             rendered.warnings.push(preview::UNSUBSCRIBED.to_owned());

@@ -23,7 +23,8 @@ use std::sync::Arc;
 use tonic::{Code, Status};
 
 impl TemplatesService {
-    /// Checks that every node can render a template or layout, and returns whether it is stored as Liquid.
+    /// Checks that every node can render a template or layout, and returns whether it is stored as
+    /// Liquid.
     fn validate(&self, request: &v1::PutTemplateRequest) -> Result<bool, Status> {
         if let (_, Some(tag)) = split_name(&request.name) {
             template::language_tag(tag).map_err(|why| {

@@ -1,4 +1,5 @@
-//! Remembers which programs call an open cluster without credentials, so that `access enable` can list them.
+//! Remembers which programs call an open cluster without credentials, so that `access enable` can
+//! list them.
 
 use parking_lot::Mutex;
 use sojourn_engine::clock;
@@ -7,7 +8,8 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 use std::net::IpAddr;
 
-/// How many distinct callers a node remembers. When it is full, the one that called least recently is forgotten.
+/// How many distinct callers a node remembers. When it is full, the one that called least recently
+/// is forgotten.
 const CALLERS: usize = 256;
 /// How much of a user agent or workspace name is kept.
 const TEXT_CHARS: usize = 100;

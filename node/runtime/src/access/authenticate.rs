@@ -16,11 +16,12 @@ use std::sync::Arc;
 use tonic::service::Interceptor;
 use tonic::{Code, Request, Status};
 
-/// Identifies the caller. A request without credentials is anonymous, even in a guarded cluster, so the result must still
-/// be checked against a [`Rule`].
+/// Identifies the caller. A request without credentials is anonymous, even in a guarded cluster, so
+/// the result must still be checked against a [`Rule`].
 ///
 /// # Errors
-/// The request has invalid credentials. An open cluster rejects them too, so that mistakes show early.
+/// The request has invalid credentials. An open cluster rejects them too, so that mistakes show
+/// early.
 pub fn authenticate(
     api: &ApiContext,
     headers: &HeaderMap,

@@ -13,7 +13,8 @@ use tonic::{Code, Status};
 /// The maximum length of an actor in bytes.
 const ACTOR_BYTES: usize = 256;
 
-/// The authenticated origin of a request. It holds no permissions, because they can change while a request runs.
+/// The authenticated origin of a request. It holds no permissions, because they can change while a
+/// request runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Caller {
     /// The ID of the person or service account, or 0 if the caller is neither.
@@ -66,8 +67,8 @@ impl Caller {
         }
     }
 
-    /// The ID of the person who is responsible for what the caller issues: the caller, or whoever created its token. 0 if
-    /// there is none.
+    /// The ID of the person who is responsible for what the caller issues: the caller, or whoever
+    /// created its token. 0 if there is none.
     pub fn issuer(&self, state: &AccessState) -> u64 {
         match self.record(state) {
             Some(principal) if principal.account.is_none() => principal.id,
@@ -75,7 +76,8 @@ impl Caller {
         }
     }
 
-    /// Replaces the actor that a request names. A program may say on whose behalf it acts, but a person may not.
+    /// Replaces the actor that a request names. A program may say on whose behalf it acts, but a
+    /// person may not.
     pub fn set_actor(&self, state: &AccessState, actor: &mut String) {
         let Some(mut name) = self.name(state) else {
             return;
@@ -93,7 +95,8 @@ impl Caller {
     /// Checks that the caller's identity is still valid at `now`.
     ///
     /// # Errors
-    /// Credentials are required, or the caller's have been revoked, have expired or belong to a disabled principal.
+    /// Credentials are required, or the caller's have been revoked, have expired or belong to a
+    /// disabled principal.
     pub fn check(&self, state: &AccessState, now: i64) -> Result<(), Status> {
         let unauthenticated = |reason, text: &str| with_reason(Code::Unauthenticated, reason, text);
         match self.via {
@@ -139,13 +142,15 @@ impl Caller {
         }
     }
 
-    /// Whether the caller may see what other systems have sent or replied, which can contain customer data.
+    /// Whether the caller may see what other systems have sent or replied, which can contain
+    /// customer data.
     pub fn may_see_quotes(&self, state: &AccessState, workspace: &str) -> bool {
         let held = self.permissions(state, workspace);
         held.contains(Permission::ExecutionsRead) || held.contains(Permission::SignalsRead)
     }
 
-    /// The places in which the caller has permissions, in order. `*` stands for all workspaces that are not listed.
+    /// The places in which the caller has permissions, in order. `*` stands for all workspaces that
+    /// are not listed.
     pub fn places<'a>(&self, state: &'a AccessState) -> Vec<&'a str> {
         let grants = self.record(state).into_iter().flat_map(|p| &p.grants);
         let scope = self.credential(state).and_then(|c| c.scope.as_ref());
@@ -161,7 +166,8 @@ impl Caller {
         places
     }
 
-    /// The workspace of a request that names none: the caller's only one, or else an empty name, which means `default`.
+    /// The workspace of a request that names none: the caller's only one, or else an empty name,
+    /// which means `default`.
     pub fn own_workspace<'a>(&self, state: &'a AccessState) -> &'a str {
         match self.places(state)[..] {
             [only] if only != EVERYWHERE && only != "default" => only,
@@ -184,7 +190,8 @@ impl Caller {
         Some(sources)
     }
 
-    /// Checks that the caller has a permission in a workspace. For a cluster-wide permission, `workspace` is ignored.
+    /// Checks that the caller has a permission in a workspace. For a cluster-wide permission,
+    /// `workspace` is ignored.
     ///
     /// # Errors
     /// The caller lacks the permission.
@@ -211,8 +218,8 @@ impl Caller {
         }
     }
 
-    /// Returns the error for a credential that was revoked after the request was authenticated. Unlike a missing
-    /// permission, it tells the client to try its new token.
+    /// Returns the error for a credential that was revoked after the request was authenticated.
+    /// Unlike a missing permission, it tells the client to try its new token.
     fn revoked(&self, state: &AccessState) -> Option<Status> {
         let Via::Credential(id) = self.via else {
             return None;
@@ -331,7 +338,8 @@ impl Caller {
     }
 }
 
-/// The error for a workspace that does not exist, which is also the error for one that the caller has no grant in.
+/// The error for a workspace that does not exist, which is also the error for one that the caller
+/// has no grant in.
 pub fn no_workspace(name: &str) -> Status {
     let text = format!("workspace {name} does not exist, or you do not have access to it");
     with_reason(Code::PermissionDenied, "no_workspace", text)

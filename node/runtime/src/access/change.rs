@@ -1,4 +1,5 @@
-//! Changes the access state on the catalog's owner, and waits until the other nodes have applied the change.
+//! Changes the access state on the catalog's owner, and waits until the other nodes have applied
+//! the change.
 
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
@@ -24,12 +25,12 @@ const CONFIRM_WITHIN: Duration = Duration::from_secs(2);
 /// How long a service account's token stays listed after it has expired, in microseconds.
 const KEEP_EXPIRED: i64 = 30 * 86_400_000_000;
 
-/// Prepares a change from the committed state, applies it, and returns the new state. `prepare` returns `None` if there
-/// is nothing to change. Expired credentials are purged in the same entry.
+/// Prepares a change from the committed state, applies it, and returns the new state. `prepare`
+/// returns `None` if there is nothing to change. Expired credentials are purged in the same entry.
 ///
 /// # Errors
-/// `prepare` fails, the change would exceed a limit or remove the last super administrator, or the catalog cannot be
-/// changed from this node.
+/// `prepare` fails, the change would exceed a limit or remove the last super administrator, or the
+/// catalog cannot be changed from this node.
 pub async fn change(
     api: &ApiContext,
     call: &CallContext,
@@ -110,7 +111,8 @@ pub fn complete(before: &AccessState, mut change: AccessChange) -> Result<Access
     Ok(change)
 }
 
-/// Waits until the other nodes have this node's access state, and returns those that did not confirm it in time.
+/// Waits until the other nodes have this node's access state, and returns those that did not
+/// confirm it in time.
 pub async fn confirm(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
     let request =
         v1::GetNodeAccessRequest { position: api.catalog.access().position, details: false };
@@ -122,7 +124,8 @@ pub async fn confirm(api: &ApiContext, call: &CallContext) -> Vec<NodeId> {
         .collect()
 }
 
-/// Calls `Access.GetNodeState` on every other node. One that is unreachable or slow has no response.
+/// Calls `Access.GetNodeState` on every other node. One that is unreachable or slow has no
+/// response.
 pub async fn ask_nodes(
     api: &ApiContext,
     call: &CallContext,

@@ -6,7 +6,8 @@ use std::sync::Arc;
 /// Listeners put this into the extensions of each request.
 #[derive(Clone, Debug, Default)]
 pub struct Connection {
-    /// The client's address, or the one that a trusted proxy reports for this request. The admin socket has none.
+    /// The client's address, or the one that a trusted proxy reports for this request. The admin
+    /// socket has none.
     pub address: Option<SocketAddr>,
     /// Whether the connection uses TLS.
     pub tls: bool,

@@ -1,4 +1,5 @@
-//! The browser's session cookie. Only the HTTP port reads or sets it, and only for calls from the console's own pages.
+//! The browser's session cookie. Only the HTTP port reads or sets it, and only for calls from the
+//! console's own pages.
 
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Method, header};
@@ -14,11 +15,13 @@ const NAME: &str = "__Host-sojourn";
 pub struct SessionCookie(pub String);
 
 tokio::task_local! {
-    /// The `Set-Cookie` header for the response to the current call. RPC handlers return only a message.
+    /// The `Set-Cookie` header for the response to the current call. RPC handlers return only a
+    /// message.
     static OUTGOING: Arc<Mutex<Option<HeaderValue>>>;
 }
 
-/// Middleware that must run inside [`crate::http::OwnPages`], which has refused POST requests from other sites' pages.
+/// Middleware that must run inside [`crate::http::OwnPages`], which has refused POST requests from
+/// other sites' pages.
 pub async fn exchange(mut request: Request, next: Next) -> Response {
     let headers = request.headers();
     let from_page = headers.contains_key(header::ORIGIN) || headers.contains_key("sec-fetch-site");
@@ -37,7 +40,8 @@ pub async fn exchange(mut request: Request, next: Next) -> Response {
 }
 
 fn find(headers: &HeaderMap) -> Option<SessionCookie> {
-    // HTTP/2 may split cookies over several headers, and other applications' cookies may not be ASCII.
+    // HTTP/2 may split cookies over several headers, and other applications' cookies may not be
+    // ASCII.
     let value = headers
         .get_all(header::COOKIE)
         .iter()

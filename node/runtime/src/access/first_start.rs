@@ -1,4 +1,5 @@
-//! Turns access control on for `access.enabled` and `cluster init --secure`, and installs the first token.
+//! Turns access control on for `access.enabled` and `cluster init --secure`, and installs the first
+//! token.
 
 use crate::config::Config;
 use crate::folder::write_durably;
@@ -15,7 +16,8 @@ use sojourn_proto::stored::{AccessChange, Account, Credential, Principal};
 use sojourn_proto::v1;
 use std::path::Path;
 
-/// The file that remembers `cluster init --secure` until the catalog does, in case the node crashes in between.
+/// The file that remembers `cluster init --secure` until the catalog does, in case the node crashes
+/// in between.
 const MARKER: &str = "begin-guarded";
 /// The service account of the first token.
 const ACCOUNT: &str = "bootstrap";
@@ -80,7 +82,8 @@ fn add_administrator(
     Ok(())
 }
 
-/// Applies the configuration to an open cluster whose only node is this one, before it serves any request.
+/// Applies the configuration to an open cluster whose only node is this one, before it serves any
+/// request.
 ///
 /// # Errors
 /// The first token is invalid, or the catalog cannot be changed.

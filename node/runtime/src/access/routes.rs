@@ -16,8 +16,8 @@ use tonic::{Code, Status};
 /// The rule of each route, by its path as it is given to axum, or by a prefix followed by `*`.
 type Rules = Arc<[(&'static str, Rule)]>;
 
-/// Applies the rules to all of a router's routes. The handler of a route that is not public can extract the [`Caller`] as
-/// an extension.
+/// Applies the rules to all of a router's routes. The handler of a route that is not public can
+/// extract the [`Caller`] as an extension.
 pub(crate) fn guard(api: &Arc<ApiContext>, rules: Rules, router: Router) -> Router {
     router.route_layer(from_fn_with_state((api.clone(), rules), check))
 }

@@ -70,8 +70,9 @@ pub fn admit_identity(
     Err(refused(api, &caller, operation, "", refusal))
 }
 
-/// Checks a caller's permission in a workspace. Without one, it checks that the caller has the permission somewhere, and
-/// the handler must check each workspace that the request goes on to name.
+/// Checks a caller's permission in a workspace. Without one, it checks that the caller has the
+/// permission somewhere, and the handler must check each workspace that the request goes on to
+/// name.
 ///
 /// # Errors
 /// The caller lacks the permission.
@@ -91,7 +92,8 @@ pub fn authorize(
     Err(caller.lacks(state, permission, None))
 }
 
-/// Notes that a request was refused for lack of credentials or permissions, and returns the refusal.
+/// Notes that a request was refused for lack of credentials or permissions, and returns the
+/// refusal.
 pub fn refused(
     api: &ApiContext,
     caller: &Caller,
@@ -176,7 +178,8 @@ impl Admission {
                 .map(|at| at.abs_diff(now))
                 .map_or(RECHECK_EVERY, Duration::from_micros);
             drop(state);
-            // `api` keeps the channel's sender alive, so this ends only with a change or the timeout.
+            // `api` keeps the channel's sender alive, so this ends only with a change or the
+            // timeout.
             let changed = tokio::time::timeout(pause.min(RECHECK_EVERY), changes.changed());
             if changed.await.is_err() {
                 // A stream may stay open for longer than the day that `access enable` looks back.

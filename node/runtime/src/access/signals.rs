@@ -1,5 +1,6 @@
-//! Checks the workspace and source of each signal. The result of the last check is reused until the workspace or the
-//! access state changes, so a signal in a stream costs an atomic load and a few string comparisons.
+//! Checks the workspace and source of each signal. The result of the last check is reused until the
+//! workspace or the access state changes, so a signal in a stream costs an atomic load and a few
+//! string comparisons.
 
 use super::rule::{authorize, refused};
 use super::{Caller, Via};
@@ -53,7 +54,8 @@ impl SourceCheck {
             let state = changes.borrow_and_update().clone();
             caller.check(&state, clock::wall().0).map_err(refuse)?;
             authorize(&state, &caller, Permission::SignalsSend, Some(workspace)).map_err(refuse)?;
-            // Opening the stream named no workspace, and a source says more about a program than its user agent.
+            // Opening the stream named no workspace, and a source says more about a program than
+            // its user agent.
             let is_stream = [signals::Stream::PATH, signals::SendStream::PATH].contains(&operation);
             if caller.via == Via::Anonymous && is_stream {
                 let callers = &api.observed.anonymous;

@@ -1,4 +1,5 @@
-//! Records when credentials were last used. Nodes report uses in the background, so no request waits for the catalog.
+//! Records when credentials were last used. Nodes report uses in the background, so no request
+//! waits for the catalog.
 
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;

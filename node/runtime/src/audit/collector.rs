@@ -1,5 +1,5 @@
-//! Collects the rows that have no log entry of their own, and appends them once a minute. Limits keep a flood of bad
-//! requests from filling the log, the disk or this node's memory.
+//! Collects the rows that have no log entry of their own, and appends them once a minute. Limits
+//! keep a flood of bad requests from filling the log, the disk or this node's memory.
 
 use super::{chains, row};
 use crate::access::Caller;
@@ -21,7 +21,8 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 const FLUSH_EVERY: Duration = Duration::from_secs(60);
-/// The most distinct refusals a minute that get a row of their own. As many more rows count the rest by cause and network.
+/// The most distinct refusals a minute that get a row of their own. As many more rows count the
+/// rest by cause and network.
 const REFUSAL_ROWS: usize = 100;
 /// With this many rows waiting, they are appended early.
 const FLUSH_ROWS: usize = 1_000;
@@ -50,7 +51,8 @@ struct Waiting {
 }
 
 impl Waiting {
-    /// Counts a call in an identical row that is waiting, or adds its row if `has_room`. Returns whether it did either.
+    /// Counts a call in an identical row that is waiting, or adds its row if `has_room`. Returns
+    /// whether it did either.
     fn add(&mut self, row: &AuditRow, has_room: bool) -> bool {
         let key = hashed_text(row);
         if let Some(same) = self.rows.get_mut(&key) {
@@ -93,8 +95,8 @@ fn network(address: IpAddr) -> String {
 }
 
 impl Collector {
-    /// Notes a failed login. `principal` is the person that it was for, or 0. The name that was typed is never recorded,
-    /// because it may be a password.
+    /// Notes a failed login. `principal` is the person that it was for, or 0. The name that was
+    /// typed is never recorded, because it may be a password.
     pub fn failed_login(&self, cause: &'static str, principal: u64, address: Option<IpAddr>) {
         let caller = Caller { address, ..Caller::ANONYMOUS };
         let mut row = row(&caller, "People.Login", "");

@@ -1,7 +1,8 @@
 //! Authorises and audits bulk downloads of customers.
 //!
-//! The console and the CLI announce a download with `Downloads.Start`. Other callers can page through the same lists without
-//! doing so, so each node also counts the distinct customers that its lists return to each caller.
+//! The console and the CLI announce a download with `Downloads.Start`. Other callers can page
+//! through the same lists without doing so, so each node also counts the distinct customers that
+//! its lists return to each caller.
 
 mod listed;
 
@@ -24,7 +25,8 @@ pub const SETTING: &str = sojourn_engine::actions::restrictions::DOWNLOADS;
 /// Listing more distinct customers than this within [`WINDOW`] is a download.
 const CUSTOMERS: usize = 2_000;
 const WINDOW: Duration = Duration::from_secs(3_600);
-/// The most callers whose lists are counted at once. The one who has seen the fewest customers makes room.
+/// The most callers whose lists are counted at once. The one who has seen the fewest customers
+/// makes room.
 const CALLERS: usize = 2_000;
 /// The RPCs whose only purpose is to return customers in bulk.
 const BULK: [&str; 6] = [
@@ -58,7 +60,8 @@ enum Volume {
 }
 
 impl Listings {
-    /// Counts a response. One that is going to be refused is not counted, so that smaller lists still work.
+    /// Counts a response. One that is going to be refused is not counted, so that smaller lists
+    /// still work.
     fn add(&self, key: (u64, String), customers: Vec<u64>, may_download: bool) -> Volume {
         let mut all = self.0.lock();
         if !all.contains_key(&key) {
@@ -159,7 +162,8 @@ pub(crate) fn admit(
     if BULK.contains(&path) { require(api, caller, workspace) } else { Ok(()) }
 }
 
-/// Counts the customers in an encoded response to a client. Past the limit, the response is audited or withheld.
+/// Counts the customers in an encoded response to a client. Past the limit, the response is audited
+/// or withheld.
 pub(crate) fn count(
     api: &ApiContext,
     caller: &Caller,

@@ -28,18 +28,20 @@ pub struct Listen {
     /// An HTTP port that serves only signal intake and email links. Default: none. Since 0.2.
     #[serde(default, deserialize_with = "reading::optional_address_in_file")]
     pub public: Option<SocketAddr>,
-    /// The host at which clients and other nodes reach this one. Default: the listening address, or the host name when
-    /// listening on all interfaces. Since 0.1.
+    /// The host at which clients and other nodes reach this one. Default: the listening address, or
+    /// the host name when listening on all interfaces. Since 0.1.
     pub advertise: Option<String>,
-    /// The URL at which the outside world reaches the public port, or the HTTP port if there is none. It appears in hook
-    /// URLs and email links. Default: none. Since 0.1.
+    /// The URL at which the outside world reaches the public port, or the HTTP port if there is
+    /// none. It appears in hook URLs and email links. Default: none. Since 0.1.
     pub public_url: Option<String>,
-    /// The URL at which users open the console. Default: `public_url`, unless there is a public port. Since 0.2.
+    /// The URL at which users open the console. Default: `public_url`, unless there is a public
+    /// port. Since 0.2.
     pub console_url: Option<String>,
-    /// The addresses or networks of reverse proxies whose `X-Forwarded-For` header is believed. Default: none. Since 0.3.
+    /// The addresses or networks of reverse proxies whose `X-Forwarded-For` header is believed.
+    /// Default: none. Since 0.3.
     pub trusted_proxies: Vec<String>,
-    /// How long browsers must keep to HTTPS, where they use it (`Strict-Transport-Security`); 0 releases them. Default:
-    /// one year. Since 0.3.
+    /// How long browsers must keep to HTTPS, where they use it (`Strict-Transport-Security`); 0
+    /// releases them. Default: one year. Since 0.3.
     pub hsts_seconds: u32,
     /// TLS for the gRPC and HTTP ports. Default: none. Since 0.2.
     pub tls: Option<ClientTls>,
@@ -53,7 +55,8 @@ pub struct Listen {
     pub peer_tls: Option<PeerTls>,
     /// Allows traffic between nodes without TLS. Default: false. Since 0.2.
     pub peer_plain: bool,
-    /// How long a stopping node keeps serving after it starts to fail its readiness check. Default: 0. Since 0.2.
+    /// How long a stopping node keeps serving after it starts to fail its readiness check.
+    /// Default: 0. Since 0.2.
     pub linger_seconds: u64,
 }
 
@@ -65,7 +68,8 @@ pub struct ClientTls {
     pub cert: PathBuf,
     /// Its private key. Since 0.2.
     pub key: PathBuf,
-    /// The authorities whose client certificates can identify a service account. Default: none. Since 0.2.
+    /// The authorities whose client certificates can identify a service account. Default: none.
+    /// Since 0.2.
     pub client_ca: Option<PathBuf>,
 }
 
@@ -73,8 +77,8 @@ pub struct ClientTls {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerTls {
-    /// This node's certificate and any intermediates. It must be valid as both client and server, and for the advertised host.
-    /// Since 0.1.
+    /// This node's certificate and any intermediates. It must be valid as both client and server,
+    /// and for the advertised host. Since 0.1.
     pub cert: PathBuf,
     /// Its private key. Since 0.1.
     pub key: PathBuf,
@@ -123,8 +127,9 @@ impl Listen {
         self.console_url.as_deref().or(shared)
     }
 
-    /// Returns whether browsers also need plain HTTP on the host of `url`, or on this node's own if there is no URL.
-    /// `Strict-Transport-Security` would break that, because it covers all of a host's ports.
+    /// Returns whether browsers also need plain HTTP on the host of `url`, or on this node's own if
+    /// there is no URL. `Strict-Transport-Security` would break that, because it covers all of a
+    /// host's ports.
     pub(crate) fn shares_host_with_plain_http(&self, url: Option<&str>) -> bool {
         let host = |url: &str| Some(Url::parse(url).ok()?.host_str()?.to_owned());
         let is_configured = self.public_url.iter().chain(&self.console_url).any(|other| {

@@ -5,7 +5,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use std::net::{SocketAddr, ToSocketAddrs};
 
-/// Lets figment read TOML with the parser that the rest of the program uses, instead of compiling a second one.
+/// Lets figment read TOML with the parser that the rest of the program uses, instead of compiling a
+/// second one.
 pub(super) struct Toml;
 
 impl figment::providers::Format for Toml {

@@ -12,10 +12,11 @@ const OWN_KEY_FILE: &str = "secrets.key";
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Secrets {
-    /// A directory with a subdirectory for each workspace, whose files that workspace may use as secrets. Default: none.
-    /// Since 0.2.
+    /// A directory with a subdirectory for each workspace, whose files that workspace may use as
+    /// secrets. Default: none. Since 0.2.
     pub dir: Option<PathBuf>,
-    /// A file with the keys of stored secrets, one per line. The first encrypts, and all decrypt. Default: none. Since 0.3.
+    /// A file with the keys of stored secrets, one per line. The first encrypts, and all decrypt.
+    /// Default: none. Since 0.3.
     pub key_file: Option<PathBuf>,
     /// An environment variable that holds the keys instead. Default: none. Since 0.3.
     pub key_env: Option<String>,
@@ -36,7 +37,8 @@ impl Secrets {
         Ok(())
     }
 
-    /// Where the keys are. Without a setting, a trial creates a key in its data directory, which `serve` then uses too.
+    /// Where the keys are. Without a setting, a trial creates a key in its data directory, which
+    /// `serve` then uses too.
     pub(crate) fn key_source(&self, data: &Path, is_trial: bool) -> io::Result<KeySource> {
         if let Some(file) = &self.key_file {
             return Ok(KeySource::File(file.clone()));

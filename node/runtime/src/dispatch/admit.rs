@@ -31,7 +31,8 @@ pub(super) fn authenticate_and_serve(
     }
 }
 
-/// Puts the caller's own workspace into a request that names none. A workspace is deleted only by name.
+/// Puts the caller's own workspace into a request that names none. A workspace is deleted only by
+/// name.
 pub(super) fn default_workspace(
     api: &ApiContext,
     call: &CallContext,
@@ -45,8 +46,8 @@ pub(super) fn default_workspace(
     }
 }
 
-/// Checks a client's permission in the workspace that its request names. A request from another node has been through
-/// this already, and has no admission.
+/// Checks a client's permission in the workspace that its request names. A request from another
+/// node has been through this already, and has no admission.
 ///
 /// # Errors
 /// The caller lacks the permission, or the workspace cannot be used.

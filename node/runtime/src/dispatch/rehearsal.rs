@@ -1,4 +1,5 @@
-//! Runs requests through their usual checks and handlers, but against a private copy of the catalog.
+//! Runs requests through their usual checks and handlers, but against a private copy of the
+//! catalog.
 
 use super::erased::run;
 use super::table::{Reply, Row};
@@ -32,7 +33,8 @@ impl Rehearser {
     /// Runs the steps in order. This must be called on the catalog's owner.
     ///
     /// # Errors
-    /// There are too many steps, or they take too long. A step's own failure is part of the response.
+    /// There are too many steps, or they take too long. A step's own failure is part of the
+    /// response.
     pub async fn run(
         &self,
         api: &ApiContext,

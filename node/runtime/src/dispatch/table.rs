@@ -22,11 +22,13 @@ use tonic::Status;
 /// });
 /// ```
 ///
-/// A row reads `Method => handler, Route, Rule`. The rule is a `Permission`, which the caller must have in the request's
-/// workspace, or another variant of [`Rule`]. These may follow, in this order:
+/// A row reads `Method => handler, Route, Rule`. The rule is a `Permission`, which the caller must
+/// have in the request's workspace, or another variant of [`Rule`]. These may follow, in this
+/// order:
 ///
 /// - `needs Feature`: refuse the request until the cluster's feature level has this feature.
-/// - `check function`: run this first, on the receiving node. Use it for whatever an older owner would not check.
+/// - `check function`: run this first, on the receiving node. Use it for whatever an older owner
+///   would not check.
 /// - `limit BYTES`: the size limit for a request message, if it is not `MESSAGE_BYTES`.
 ///
 /// | Route | The handler runs on | Its arguments after the service |

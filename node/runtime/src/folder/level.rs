@@ -1,7 +1,8 @@
 //! The feature level recorded in a data folder.
 //!
-//! The file `level` holds the level that the cluster is known to have reached; earlier releases ignore it. A level in the
-//! file `FORMAT` locks them out. Level 7 normally does not go there, so that a node can be rolled back to the level 7 release.
+//! The file `level` holds the level that the cluster is known to have reached; earlier releases
+//! ignore it. A level in the file `FORMAT` locks them out. Level 7 normally does not go there, so
+//! that a node can be rolled back to the level 7 release.
 
 use super::{read_text, write_durably};
 use parking_lot::Mutex;
@@ -37,8 +38,8 @@ fn parse_format(found: &str) -> Result<u32, String> {
     }
 }
 
-/// Whether the file `level` confirms that a later version wrote the folder. `FORMAT` alone could say
-/// so because of a flipped bit.
+/// Whether the file `level` confirms that a later version wrote the folder. `FORMAT` alone could
+/// say so because of a flipped bit.
 pub(super) fn is_from_later_version(dir: &Path) -> bool {
     let reached = read_text(&dir.join(LEVEL_FILE));
     reached.is_ok_and(|text| text.parse().is_ok_and(|level: u32| level > NEWEST_LEVEL))
@@ -101,7 +102,8 @@ impl FolderLevel {
         self.recorded.lock().reached
     }
 
-    /// The level that every node must support. It is ahead of [`FolderLevel::reached`] while an upgrade is being finished.
+    /// The level that every node must support. It is ahead of [`FolderLevel::reached`] while an
+    /// upgrade is being finished.
     pub fn required(&self) -> u32 {
         let recorded = self.recorded.lock();
         recorded.locked.max(recorded.reached)
@@ -112,8 +114,8 @@ impl FolderLevel {
         self.recorded.lock().predates_levels
     }
 
-    /// Records that the folder came straight from a release without levels. That release would silently drop level 7 data,
-    /// so reaching level 7 will lock it out.
+    /// Records that the folder came straight from a release without levels. That release would
+    /// silently drop level 7 data, so reaching level 7 will lock it out.
     ///
     /// # Errors
     /// The folder cannot be written.
@@ -140,7 +142,8 @@ impl FolderLevel {
         Ok(())
     }
 
-    /// Records that the cluster has reached `level`, after locking out the releases that this rules out. Blocks.
+    /// Records that the cluster has reached `level`, after locking out the releases that this rules
+    /// out. Blocks.
     ///
     /// # Errors
     /// The folder cannot be written.

@@ -42,7 +42,8 @@ pub(super) fn make_private(dir: &Path) {
 /// Returns a warning if other users can read a data directory.
 pub fn warning(dir: &Path) -> Option<String> {
     let metadata = fs::metadata(dir).ok()?;
-    // In a directory of another user, such as a Kubernetes volume, the node needs the group's access.
+    // In a directory of another user, such as a Kubernetes volume, the node needs the group's
+    // access.
     let (unwanted, mode) = if is_ours(&metadata) {
         (GROUP_READS | OTHERS_READ, "700")
     } else {

@@ -1,8 +1,8 @@
 //! Sets aside the data of a node that is damaged or that the cluster has removed, so that its
 //! directory can join again.
 //!
-//! The data moves to a subdirectory, because the data directory is often a mount point. A marker file requests the move
-//! and goes last, so the next start finishes an interrupted one.
+//! The data moves to a subdirectory, because the data directory is often a mount point. A marker
+//! file requests the move and goes last, so the next start finishes an interrupted one.
 
 use super::write_durably;
 use std::ffi::OsStr;
@@ -44,7 +44,8 @@ const OWN: &[&str] = &[
     "signal-catalogue",
 ];
 
-/// Whether the node created this entry. Anything else, such as backups or certificates, is never moved or deleted.
+/// Whether the node created this entry. Anything else, such as backups or certificates, is never
+/// moved or deleted.
 pub(super) fn is_own(name: &OsStr) -> bool {
     let name = name.to_string_lossy();
     OWN.iter().filter_map(|own| name.strip_prefix(*own)).any(|suffix| {
@@ -52,8 +53,8 @@ pub(super) fn is_own(name: &OsStr) -> bool {
     })
 }
 
-/// Makes the next start set the directory's data aside, in place of any from an earlier removal, and
-/// join the nodes at the addresses `peers` as well as the configured ones.
+/// Makes the next start set the directory's data aside, in place of any from an earlier removal,
+/// and join the nodes at the addresses `peers` as well as the configured ones.
 ///
 /// # Errors
 /// The directory cannot be written.

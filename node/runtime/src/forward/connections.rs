@@ -1,6 +1,7 @@
 //! Connections for forwarding requests to other nodes, over the peer port and its TLS.
 //!
-//! Older nodes do not serve forwarded requests on that port, so their public port is used until they are upgraded.
+//! Older nodes do not serve forwarded requests on that port, so their public port is used until
+//! they are upgraded.
 
 use crate::membership::topology::Topology;
 use parking_lot::Mutex;

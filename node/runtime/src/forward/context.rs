@@ -12,21 +12,22 @@ use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Extensions, Request, Status};
 
-/// The metadata key with the forwarding node's ID, which prevents a second hop. It is trusted only on the peer port; see
-/// [`FromPeer`].
+/// The metadata key with the forwarding node's ID, which prevents a second hop. It is trusted only
+/// on the peer port; see [`FromPeer`].
 pub const FORWARDED: &str = "sojourn-forwarded";
-/// The metadata key that identifies the original caller of a forwarded call. Without it, the node acts for itself.
+/// The metadata key that identifies the original caller of a forwarded call. Without it, the node
+/// acts for itself.
 pub const CALLER: &str = "sojourn-caller";
 /// The metadata key of a call that concerns one shard only.
 pub const SHARD: &str = "sojourn-shard";
 /// The metadata key of a forwarded call that has followed a pointer.
 const RECORD: &str = "sojourn-record";
-/// How long before the caller's deadline we stop waiting, so that the response arrives in time even on a busy machine. It is
-/// capped at a tenth of the call's timeout.
+/// How long before the caller's deadline we stop waiting, so that the response arrives in time even
+/// on a busy machine. It is capped at a tenth of the call's timeout.
 const MARGIN: Duration = Duration::from_millis(250);
 
-/// Marks requests that came over the peer port. Only these may claim to be from a node, since any program can reach the public
-/// port.
+/// Marks requests that came over the peer port. Only these may claim to be from a node, since any
+/// program can reach the public port.
 #[derive(Clone, Copy, Debug)]
 pub struct FromPeer;
 
@@ -121,7 +122,8 @@ impl CallContext {
         }
     }
 
-    /// The latest time to respond: after `until`, so that a timeout can be reported, but before the caller's deadline.
+    /// The latest time to respond: after `until`, so that a timeout can be reported, but before the
+    /// caller's deadline.
     pub fn answer_by(&self) -> Instant {
         self.until + self.last.saturating_duration_since(self.until) / 4
     }
@@ -137,7 +139,8 @@ impl CallContext {
         CallContext { within, ..self }.begun(Instant::now())
     }
 
-    /// The same call with the longest deadline, unless the caller set one. The default is too short for a large file.
+    /// The same call with the longest deadline, unless the caller set one. The default is too short
+    /// for a large file.
     pub fn for_upload(self) -> CallContext {
         if self.has_deadline { self } else { self.lasting(limits::DEADLINE_MAX) }
     }

@@ -1,5 +1,5 @@
-//! The typed methods of [`Owners`]. Each one erases the types of its request and response, and calls
-//! [`super::to_owner`] behind a box, so that an RPC adds only its conversions to the build.
+//! The typed methods of [`Owners`]. Each one erases the types of its request and response, and
+//! calls [`super::to_owner`] behind a box, so that an RPC adds only its conversions to the build.
 
 use super::context::CallContext;
 use super::to_owner::{Kind, Owners, ReadFreshness};
@@ -61,10 +61,12 @@ pub(crate) fn erase<'a, T: Send + 'static>(
 }
 
 impl Owners {
-    /// Runs a request on a shard's owner: with `here` if that is this node, and otherwise by calling the RPC on it.
+    /// Runs a request on a shard's owner: with `here` if that is this node, and otherwise by
+    /// calling the RPC on it.
     ///
     /// # Errors
-    /// The handler's error, or `not_owner` if no owner responds in time. A forwarded request does not wait for one.
+    /// The handler's error, or `not_owner` if no owner responds in time. A forwarded request does
+    /// not wait for one.
     pub async fn at_owner<R: Rpc<Shape = Unary>, H>(
         &self,
         call: &CallContext,
@@ -105,9 +107,10 @@ impl Owners {
         self.boxed_at_catalog_owner(call, Outgoing { path, encode }, &here).await?.into_typed::<R>()
     }
 
-    /// Reads from a shard. By default, the read is linearizable and runs on the owner. With `stale`, it runs on this
-    /// node's replica, or on any replica that responds. With `at_least`, it runs on this node's replica once that has
-    /// applied the position. A replica that is too far behind leaves the read to the owner.
+    /// Reads from a shard. By default, the read is linearizable and runs on the owner. With
+    /// `stale`, it runs on this node's replica, or on any replica that responds. With `at_least`,
+    /// it runs on this node's replica once that has applied the position. A replica that is too far
+    /// behind leaves the read to the owner.
     ///
     /// # Errors
     /// As for [`Owners::at_owner`].

@@ -1,4 +1,5 @@
-//! Adds services to the peer port after it has opened. They depend on components that in turn depend on the port.
+//! Adds services to the peer port after it has opened. They depend on components that in turn
+//! depend on the port.
 
 use crate::forward::context::{FORWARDED, FromPeer};
 use axum::extract::Request;
@@ -26,7 +27,8 @@ impl LateRoutes {
     }
 
     async fn answer(self, mut request: Request) -> Response {
-        // a program that calls the wrong port gets a clear error; the Cluster service was always served here
+        // a program that calls the wrong port gets a clear error; the Cluster service was always
+        // served here
         let path = request.uri().path();
         let of_programs =
             path.starts_with("/sojourn.v1.") && !path.starts_with("/sojourn.v1.Cluster/");

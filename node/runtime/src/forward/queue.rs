@@ -1,11 +1,12 @@
-//! Per-customer queues for signals that this node cannot process immediately. They wait for their shard to have an
-//! owner, or for a remote owner's response.
+//! Per-customer queues for signals that this node cannot process immediately. They wait for their
+//! shard to have an owner, or for a remote owner's response.
 //!
-//! Only one signal per customer is forwarded at a time, because order would be lost if a second were accepted after the
-//! first was rejected. Local signals can be pipelined, because a single actor takes them in order; if one is returned,
-//! the queue waits for the rest. A signal that may have been delivered before a connection broke is resent with the
-//! same ID ahead of any later one. That is safe, because a duplicate returns its original receipt. Its outcome is
-//! *unknown* only if its deadline passes first.
+//! Only one signal per customer is forwarded at a time, because order would be lost if a second
+//! were accepted after the first was rejected. Local signals can be pipelined, because a single
+//! actor takes them in order; if one is returned, the queue waits for the rest. A signal that may
+//! have been delivered before a connection broke is resent with the same ID ahead of any later one.
+//! That is safe, because a duplicate returns its original receipt. Its outcome is *unknown* only if
+//! its deadline passes first.
 
 mod forwarder;
 
@@ -73,7 +74,8 @@ struct Held {
 pub struct ForwardQueue {
     shards: Arc<Shards>,
     disk_full: Arc<AtomicBool>,
-    /// The number of queued signals per shard. At zero, nothing can be overtaken, so the customer lookup is skipped.
+    /// The number of queued signals per shard. At zero, nothing can be overtaken, so the customer
+    /// lookup is skipped.
     waiting: Vec<AtomicUsize>,
     numbers: AtomicU64,
     held: Mutex<Held>,
@@ -113,8 +115,8 @@ impl ForwardQueue {
         self.freed.notify_waiters();
     }
 
-    /// Sends a signal to its customer's owner, preserving call order. If the shard still has no owner at `until`, the reply is
-    /// `NotOwner`. Fails immediately under overload.
+    /// Sends a signal to its customer's owner, preserving call order. If the shard still has no
+    /// owner at `until`, the reply is `NotOwner`. Fails immediately under overload.
     pub fn submit(
         self: &Arc<Self>,
         customer: CustomerKey,
@@ -152,8 +154,8 @@ impl ForwardQueue {
         let shard = usize::from(self.shards.of(hash));
         let waiting = self.waiting.get(shard);
         waiting.is_some_and(|n| n.load(Ordering::Acquire) > 0)
-            // Order matters only per customer. If the whole shard queued behind these signals, the queues would never drain
-            // under load.
+            // Order matters only per customer. If the whole shard queued behind these signals, the
+            // queues would never drain under load.
             && self.held.lock().customers.contains_key(&hash)
     }
 
@@ -200,7 +202,8 @@ impl ForwardQueue {
             maybe: false,
             came_back,
         };
-        // The forwarder is gone only when the node is stopping. A dropped signal reports an unknown outcome.
+        // The forwarder is gone only when the node is stopping. A dropped signal reports an unknown
+        // outcome.
         let _ = self.events.send(Event::Handed(item));
     }
 

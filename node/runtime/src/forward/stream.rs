@@ -1,7 +1,7 @@
 //! A long-lived, reconnecting stream of signals to one other node, shared by all customers.
 //!
-//! If it breaks, unanswered signals that were written to the connection have an unknown outcome, and the rest are known
-//! not to have been sent. The queue decides the order.
+//! If it breaks, unanswered signals that were written to the connection have an unknown outcome,
+//! and the rest are known not to have been sent. The queue decides the order.
 
 use super::connections::Connection;
 use super::context::FORWARDED;
@@ -29,7 +29,8 @@ const LOST: &str = "the node cannot be reached";
 const AT_ONCE: usize = 256;
 
 struct Open {
-    /// The in-flight limit bounds this channel. Blocking on it would stop acks from being read, and so stall the other node.
+    /// The in-flight limit bounds this channel. Blocking on it would stop acks from being read, and
+    /// so stall the other node.
     requests: mpsc::UnboundedSender<v1::StreamRequest>,
     acks: Streaming<v1::StreamResponse>,
     given: Arc<Mutex<Given>>,
@@ -44,7 +45,8 @@ struct Given {
     closed: bool,
 }
 
-/// Forwards signals to a node until the input ends and all are answered, or the stream is abandoned.
+/// Forwards signals to a node until the input ends and all are answered, or the stream is
+/// abandoned.
 pub(super) async fn run(
     me: NodeId,
     connection: Connection,

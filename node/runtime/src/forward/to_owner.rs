@@ -1,7 +1,9 @@
-//! Runs a request on the owner of a shard or the catalog, either locally or by forwarding it once over the peer port.
-//! While there is no owner, the request waits until its deadline. It is retried only if it certainly had no effect.
+//! Runs a request on the owner of a shard or the catalog, either locally or by forwarding it once
+//! over the peer port. While there is no owner, the request waits until its deadline. It is retried
+//! only if it certainly had no effect.
 //!
-//! Nothing here is generic, so it is compiled once. Handlers call it through the typed methods in `erased`.
+//! Nothing here is generic, so it is compiled once. Handlers call it through the typed methods in
+//! `erased`.
 
 use super::connections::Connections;
 use super::context::CallContext;
@@ -132,7 +134,8 @@ impl Owners {
                 }
             };
             if !wait(call, news).await {
-                // The missing leader is only a symptom, so report its cause, which the operator can act on.
+                // The missing leader is only a symptom, so report its cause, which the operator can
+                // act on.
                 let lost = changes::catalog_lost(
                     &self.membership.topology.cluster().names(),
                     &self.membership.catalog.group().members().voters,
@@ -208,7 +211,8 @@ impl Owners {
         self.run_at_owner(call, Kind::Read, shard, request, &confirmed).await
     }
 
-    /// Nothing was done: this node does not own the shard. Names the node that does, as far as is known.
+    /// Nothing was done: this node does not own the shard. Names the node that does, as far as is
+    /// known.
     pub fn not_owner(&self, shard: u16) -> Status {
         let owner = match self.membership.topology.owner(shard) {
             Owner::There(node) => Some(node),

@@ -1,4 +1,5 @@
-//! gRPC reflection. Indexing the schemas would take a third of a node's startup, so it waits for the first request.
+//! gRPC reflection. Indexing the schemas would take a third of a node's startup, so it waits for
+//! the first request.
 
 use sojourn_proto::DESCRIPTORS;
 use sojourn_proto::rpc::SERVICES;

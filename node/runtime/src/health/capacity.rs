@@ -1,4 +1,5 @@
-//! Limits that fill up over time. Features register them, and each one gets metrics and a warning before it is reached.
+//! Limits that fill up over time. Features register them, and each one gets metrics and a warning
+//! before it is reached.
 
 use super::problems::Kind;
 use crate::membership::ClusterContext;
@@ -64,7 +65,8 @@ pub(crate) fn measure(membership: &ClusterContext) -> Vec<Reading> {
 }
 
 impl Reading {
-    /// The warning, if one is due. It is a notice, so that a full workspace cannot fail an operator's health checks.
+    /// The warning, if one is due. It is a notice, so that a full workspace cannot fail an
+    /// operator's health checks.
     pub fn problem(&self, node_label: &str) -> Option<HealthProblem> {
         let Capacity { limit, unit, .. } = self.capacity;
         let level = match self.used.saturating_mul(100).checked_div(limit)? {

@@ -13,12 +13,13 @@ use sojourn_proto::v1::{HealthLevel, NodeState};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Whether this node has caught up since it started or was last cut off. From then on, elections and membership changes do
-/// not affect its readiness.
+/// Whether this node has caught up since it started or was last cut off. From then on, elections
+/// and membership changes do not affect its readiness.
 #[derive(Default)]
 pub struct Arrival(AtomicBool);
 
-/// Whether a load balancer should send requests to this node, and a rolling update may stop the next one.
+/// Whether a load balancer should send requests to this node, and a rolling update may stop the
+/// next one.
 ///
 /// # Errors
 /// Why not.
@@ -55,8 +56,8 @@ fn can_serve(api: &ApiContext) -> Result<(), String> {
     Err(why.to_owned())
 }
 
-/// Whether this node can call a majority of the catalog's voters or of all nodes. In a large cluster, most shards can still
-/// be served without the former.
+/// Whether this node can call a majority of the catalog's voters or of all nodes. In a large
+/// cluster, most shards can still be served without the former.
 fn reaches_majority(api: &ApiContext) -> Result<(), String> {
     let mut reached = BTreeSet::from_iter(api.owners.others());
     reached.insert(api.membership.me);
@@ -72,7 +73,8 @@ fn reaches_majority(api: &ApiContext) -> Result<(), String> {
     ))
 }
 
-/// Whether a new node has taken over from the one that it replaces. Until then, the cluster cannot afford to lose another.
+/// Whether a new node has taken over from the one that it replaces. Until then, the cluster cannot
+/// afford to lose another.
 fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     let me = api.membership.me;
     let cluster = api.topology.cluster();

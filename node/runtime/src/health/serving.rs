@@ -1,4 +1,5 @@
-//! Problems of nodes that are running but cannot serve well: slow or stalled disks, broken links and owners that requests cannot reach.
+//! Problems of nodes that are running but cannot serve well: slow or stalled disks, broken links
+//! and owners that requests cannot reach.
 
 use super::listed;
 use super::problems::{Kind, Problems, id, label};

@@ -68,7 +68,8 @@ mod tests {
             last_used_at: used.map(|day| day * DAY),
             ..Default::default()
         };
-        // The days on which the token and its successor of day 80 were last used, the current day, and the number of warnings.
+        // The days on which the token and its successor of day 80 were last used, the current day,
+        // and the number of warnings.
         for (old, new, today, expected) in [
             (Some(70), None, 75, 0),
             (Some(70), None, 77, 1),

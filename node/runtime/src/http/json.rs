@@ -1,7 +1,8 @@
 //! The JSON API: every public unary RPC as `POST /api/v1/SERVICE/METHOD`, and its OpenAPI document.
 //!
-//! A request is converted to protobuf and passed to the gRPC route with its original headers. Authentication, permissions,
-//! limits and forwarding are therefore those of the RPC's row in the table.
+//! A request is converted to protobuf and passed to the gRPC route with its original headers.
+//! Authentication, permissions, limits and forwarding are therefore those of the RPC's row in the
+//! table.
 
 mod error;
 mod openapi;
@@ -160,7 +161,8 @@ fn grpc_request(
     Ok(Request::from_parts(parts, Body::from(frame)))
 }
 
-/// Reads `timeout`, the only query parameter. Others are refused, because ignoring `?workspace=` would act on the wrong one.
+/// Reads `timeout`, the only query parameter. Others are refused, because ignoring `?workspace=`
+/// would act on the wrong one.
 fn timeout(query: &str) -> Result<Option<u64>, Status> {
     let allowed = 1..=limits::DEADLINE_MAX.as_secs();
     let mut timeout = None;

@@ -1,5 +1,5 @@
-//! Serves the HTTP port during startup, before the other components exist, so that a slow start does not fail a
-//! liveness probe.
+//! Serves the HTTP port during startup, before the other components exist, so that a slow start
+//! does not fail a liveness probe.
 
 use axum::Router;
 use axum::extract::Request;
@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use tower::ServiceExt;
 
-/// Until the pages are set, `/health` succeeds and every other path reports that the node is starting.
+/// Until the pages are set, `/health` succeeds and every other path reports that the node is
+/// starting.
 #[derive(Clone, Default)]
 pub struct LatePages {
     pages: Arc<OnceLock<Router>>,

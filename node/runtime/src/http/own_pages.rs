@@ -1,8 +1,9 @@
-//! Rejects cross-site requests. A browser lets any page send requests to any address, including an unauthenticated
-//! server on loopback, but it reveals their origin in `Sec-Fetch-Site` and `Origin`. Other clients send neither header.
+//! Rejects cross-site requests. A browser lets any page send requests to any address, including an
+//! unauthenticated server on loopback, but it reveals their origin in `Sec-Fetch-Site` and
+//! `Origin`. Other clients send neither header.
 //!
-//! Only requests that can have side effects are checked. The browser already hides responses from other sites, because
-//! this server sends no CORS headers.
+//! Only requests that can have side effects are checked. The browser already hides responses from
+//! other sites, because this server sends no CORS headers.
 
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
@@ -13,7 +14,8 @@ use std::task::{Context, Poll};
 use tower::{Layer, Service};
 use url::{Origin, Url};
 
-/// The refusal's message. The page may well be the console, opened at an address that this server does not know.
+/// The refusal's message. The page may well be the console, opened at an address that this server
+/// does not know.
 const REFUSED: &str = "this request came from another site's page, or from an address that this server does not \
                        recognise: set listen.console_url to the console's exact URL, including its scheme and port, or \
                        open the console at localhost or at one of this server's IP addresses";
@@ -56,8 +58,8 @@ impl OwnPages {
             return false;
         }
         let Some(origin) = headers.get(header::ORIGIN) else {
-            // The request is not from a browser, or the browser reports it as our own. In that case, the host name must be ours
-            // too.
+            // The request is not from a browser, or the browser reports it as our own. In that
+            // case, the host name must be ours too.
             return site.is_none() || host.is_some_and(|host| self.is_own(host));
         };
         let origin = origin.to_str().unwrap_or_default();
@@ -65,7 +67,8 @@ impl OwnPages {
             return true;
         }
         let from = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
-        // The origin must match the host, and the host must be one of our names, to prevent DNS rebinding.
+        // The origin must match the host, and the host must be one of our names, to prevent DNS
+        // rebinding.
         match (from, host) {
             (Some(from), Some(host)) => from.eq_ignore_ascii_case(host) && self.is_own(host),
             _ => false,

@@ -1,7 +1,8 @@
 //! Discards the rest of a request that was refused before its body had arrived.
 //!
-//! Closing a connection with unread data resets it. A client that is still writing then sees a broken pipe instead of the
-//! refusal, and cannot tell whether its request was applied (RFC 9112, section 9.6).
+//! Closing a connection with unread data resets it. A client that is still writing then sees a
+//! broken pipe instead of the refusal, and cannot tell whether its request was applied (RFC 9112,
+//! section 9.6).
 
 use axum::body::{Body, BodyDataStream, HttpBody};
 use axum::extract::Request;
@@ -13,7 +14,8 @@ use std::time::Duration;
 /// The connection is closed once either limit is reached.
 const DISCARD_BYTES: usize = 64 << 20;
 const DISCARD_TIME: Duration = Duration::from_secs(10);
-/// A body of this size fits in the sender's socket buffer, so the sender is already waiting for the response.
+/// A body of this size fits in the sender's socket buffer, so the sender is already waiting for the
+/// response.
 const SMALL_BYTES: u64 = 16 << 10;
 
 /// The part of a body that the handler has not read, if there is one.
@@ -38,7 +40,8 @@ async fn discard(mut rest: BodyDataStream) {
 
 pub(super) async fn discard_on_drop(request: Request) -> Request {
     let size = request.body().size_hint().upper();
-    // HTTP/2 cancels only the stream, and a client that sends `Expect` is prepared for an early response.
+    // HTTP/2 cancels only the stream, and a client that sends `Expect` is prepared for an early
+    // response.
     if size.is_some_and(|bytes| bytes <= SMALL_BYTES)
         || request.version() >= Version::HTTP_2
         || request.headers().contains_key(header::EXPECT)

@@ -1,4 +1,5 @@
-//! The resources that node identity uses: connections, the `peers` file and the catalog. Simulations replace them.
+//! The resources that node identity uses: connections, the `peers` file and the catalog.
+//! Simulations replace them.
 
 use super::introductions::{Introductions, Process};
 use super::peers_file;

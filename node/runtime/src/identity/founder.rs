@@ -1,5 +1,5 @@
-//! Decides whether a node with a new data directory may create a cluster. It may not if there is any sign of an
-//! existing one.
+//! Decides whether a node with a new data directory may create a cluster. It may not if there is
+//! any sign of an existing one.
 
 use super::env::Connection;
 use super::{address_of, cause, who_is};
@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Code;
 
-/// How long a node listens before it creates a cluster. An existing cluster calls a missing member four times a second, with a
-/// one-second connection timeout.
+/// How long a node listens before it creates a cluster. An existing cluster calls a missing member
+/// four times a second, with a one-second connection timeout.
 const LISTEN_FOR: Duration = Duration::from_millis(1_500);
 
 /// A process without a cluster.
@@ -19,7 +19,8 @@ pub struct Founder {
     /// Lets the process recognise itself among the seed addresses.
     id: u64,
     beginning: AtomicBool,
-    /// When a cluster last looked for a member here, and the peer address of the caller if it gave one.
+    /// When a cluster last looked for a member here, and the peer address of the caller if it gave
+    /// one.
     called: Mutex<(Option<Instant>, Option<String>)>,
     /// The end of the listening period.
     listened: Instant,
@@ -49,7 +50,8 @@ impl Founder {
         self.called.lock().0 = Some(Instant::now());
     }
 
-    /// Each node declares its intent before it asks the others, so at most one of two concurrent attempts creates a cluster.
+    /// Each node declares its intent before it asks the others, so at most one of two concurrent
+    /// attempts creates a cluster.
     ///
     /// # Errors
     /// There is a cluster, or may be one.

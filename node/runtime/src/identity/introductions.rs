@@ -1,4 +1,5 @@
-//! The handshake between two processes. Either they admit each other, or one is a stale copy and stops.
+//! The handshake between two processes. Either they admit each other, or one is a stale copy and
+//! stops.
 //!
 //! Both sides reach the same verdict, whichever one called.
 
@@ -71,7 +72,8 @@ pub(super) struct PeerFindings {
     /// Nodes that have stopped answering since.
     pub lost: BTreeSet<NodeId>,
     pub removed: BTreeSet<NodeId>,
-    /// A node of another cluster that expects one of its members at this address, and when it last called.
+    /// A node of another cluster that expects one of its members at this address, and when it last
+    /// called.
     pub claimed: Option<(Introduction, Instant)>,
     /// Addresses of `cluster.join` at which another cluster answers, with its id.
     pub foreign: BTreeMap<String, String>,
@@ -118,8 +120,8 @@ impl Introductions {
         }
     }
 
-    /// Records a node's address from the catalog. An address at which it was met takes precedence, because the catalog cannot
-    /// be updated until a majority has reconnected.
+    /// Records a node's address from the catalog. An address at which it was met takes precedence,
+    /// because the catalog cannot be updated until a majority has reconnected.
     pub fn listed_at(&self, node: NodeId, address: String) {
         let seen = self.seen.lock();
         let address = seen.met.get(&node).cloned().unwrap_or(address);
@@ -152,7 +154,8 @@ impl Introductions {
         }
     }
 
-    /// Checks a process of this cluster, and its record of this one. Returns why it must stop, if only this side can tell.
+    /// Checks a process of this cluster, and its record of this one. Returns why it must stop, if
+    /// only this side can tell.
     pub(super) async fn meet(&self, other: &Introduction) -> Option<String> {
         let start = other.starts.last()?;
         if start.id == self.start {
@@ -189,8 +192,8 @@ impl Introductions {
         let is_sound =
             twin.is_none() && seen.is_none_or(|seen| peers_file::continues(&other.starts, seen));
         match self.objection_of(other, &own) {
-            // Copies that meet each other first disagree with the live nodes about their starts. The live nodes have run for
-            // longer, so they win.
+            // Copies that meet each other first disagree with the live nodes about their starts.
+            // The live nodes have run for longer, so they win.
             Some(refusal) if is_sound || is_elder => self.stop(refusal, false).await,
             None if is_sound => self.admit(other, start).await,
             _ => tracing::warn!(
@@ -261,8 +264,8 @@ impl Introductions {
         self.stop(Refusal { why, witness: None }, forever).await;
     }
 
-    /// Stops this process and discards its start. Otherwise, restarting a copy often enough would evict the starts that expose
-    /// it.
+    /// Stops this process and discards its start. Otherwise, restarting a copy often enough would
+    /// evict the starts that expose it.
     async fn stop(&self, refusal: Refusal, forever: bool) {
         let _writing = self.writing.lock().await;
         if self.refusal.borrow().is_some() {
@@ -278,7 +281,8 @@ impl Introductions {
         self.refusal.send_replace(Some(Refusal { why, ..refusal }));
     }
 
-    /// Increments the beat count, so that even a copy taken while this process ran can be told from the original.
+    /// Increments the beat count, so that even a copy taken while this process ran can be told from
+    /// the original.
     pub(super) async fn beat(&self) {
         let _writing = self.writing.lock().await;
         let mut file = self.file.lock().clone();
@@ -294,7 +298,8 @@ impl Introductions {
         }
     }
 
-    /// Returns whether the write succeeded. The log is responsible for reporting disk failures and stopping the node.
+    /// Returns whether the write succeeded. The log is responsible for reporting disk failures and
+    /// stopping the node.
     async fn write(&self, file: PeersFile) -> bool {
         let written = self.env.write(file).await;
         if let Err(error) = &written {

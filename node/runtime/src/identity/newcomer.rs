@@ -1,5 +1,6 @@
 //! Starts a node with a new data directory. It joins the cluster of the configured nodes, waits for
-//! `sojourn cluster init` if they have none, or creates one with `--bootstrap` if no other is detected.
+//! `sojourn cluster init` if they have none, or creates one with `--bootstrap` if no other is
+//! detected.
 
 use super::founder::{Founder, Obstacle};
 use crate::access::first_start;
@@ -45,7 +46,8 @@ struct Newcomer {
 /// Assigns the folder to a node. Also returns the join response if it joined an existing cluster.
 ///
 /// # Errors
-/// Nothing says what the folder is for; it would begin a second cluster; no node lets it join; it cannot be written.
+/// Nothing says what the folder is for; it would begin a second cluster; no node lets it join; it
+/// cannot be written.
 pub(crate) async fn settle(
     config: &Config,
     new: NewFolder,
@@ -92,7 +94,8 @@ pub(crate) async fn settle(
                         "the data directory {dir} is new, and --bootstrap would create a second cluster: {why}"
                     )));
                 }
-                // The first node often starts alone. The search detects any cluster that responds later.
+                // The first node often starts alone. The search detects any cluster that responds
+                // later.
                 Err(Obstacle::Unknown(why)) => {
                     tracing::warn!(why, "creating a cluster anyway, because of --bootstrap");
                     return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));

@@ -1,4 +1,5 @@
-//! The `peers` file, which records this data directory's recent starts and the latest known start of every other node.
+//! The `peers` file, which records this data directory's recent starts and the latest known start
+//! of every other node.
 //!
 //! A directory that lacks a start that another node remembers is a stale copy.
 
@@ -14,7 +15,8 @@ const NAME: &str = "peers";
 /// The number of starts to remember.
 const STARTS: usize = 32;
 
-/// Reads the file, which older versions did not write. If it has been lost, nodes that knew this one refuse it.
+/// Reads the file, which older versions did not write. If it has been lost, nodes that knew this
+/// one refuse it.
 pub fn read(dir: &Path) -> PeersFile {
     let Ok(text) = std::fs::read(dir.join(NAME)) else {
         return PeersFile::default();

@@ -1,5 +1,5 @@
-//! Finds the other nodes, using their last known addresses, the catalog, addresses reported by peers, and
-//! `cluster.join`. Finding one node is enough to find all the nodes that it knows.
+//! Finds the other nodes, using their last known addresses, the catalog, addresses reported by
+//! peers, and `cluster.join`. Finding one node is enough to find all the nodes that it knows.
 
 use super::env::{Connection, Roster};
 use super::introductions::Introductions;
@@ -13,8 +13,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The polling interval while a node is missing. It must be well below the time that a new node listens before creating a
-/// cluster.
+/// The polling interval while a node is missing. It must be well below the time that a new node
+/// listens before creating a cluster.
 const MISSING_EVERY: Duration = Duration::from_millis(250);
 /// The normal polling interval, which is also the interval between beats.
 const EVERY: Duration = Duration::from_secs(5);
@@ -24,7 +24,8 @@ pub struct Search {
     pub introductions: Arc<Introductions>,
     /// `cluster.join`.
     pub seeds: Vec<String>,
-    /// Whether this node is configured to bootstrap on an empty folder, at an address that it may have used before.
+    /// Whether this node is configured to bootstrap on an empty folder, at an address that it may
+    /// have used before.
     pub bootstraps: bool,
     /// The catalog, once it is open.
     pub catalog: OnceLock<Arc<dyn Roster>>,
@@ -82,7 +83,8 @@ impl Search {
 
     async fn keep_asking(&self) {
         let this = &self.introductions;
-        // Each connection has the time of its last response, or `None` while a request is in flight.
+        // Each connection has the time of its last response, or `None` while a request is in
+        // flight.
         let mut asked: BTreeMap<String, (Arc<dyn Connection>, Option<Instant>)> = BTreeMap::new();
         let mut asking = FuturesUnordered::new();
         loop {
@@ -171,8 +173,8 @@ impl Search {
         address
     }
 
-    /// Why this single-node cluster should not exist, and whether that is permanent. A node with peers keeps running, because
-    /// the other side is more likely to be wrong.
+    /// Why this single-node cluster should not exist, and whether that is permanent. A node with
+    /// peers keeps running, because the other side is more likely to be wrong.
     fn mistake(&self) -> Option<(String, bool)> {
         let catalog = self.catalog.get()?;
         if catalog.nodes().values().flatten().count() > 1 {

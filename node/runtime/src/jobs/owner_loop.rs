@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 
-/// Lets a loop take a turn at regular intervals, but only while this node [coordinates](ClusterContext::coordinates).
+/// Lets a loop take a turn at regular intervals, but only while this node
+/// [coordinates](ClusterContext::coordinates).
 ///
 /// Ownership can change during a turn, so the work must be safe to repeat on another node.
 pub struct OwnerLoop {
@@ -49,8 +50,8 @@ impl OwnerLoop {
         self.turn_or(|| ()).await;
     }
 
-    /// Waits for the next turn, and calls `skipped` for each one that is not this node's. Use it to drop whatever a former
-    /// owner must not rely on.
+    /// Waits for the next turn, and calls `skipped` for each one that is not this node's. Use it to
+    /// drop whatever a former owner must not rely on.
     pub async fn turn_or(&mut self, mut skipped: impl FnMut()) {
         while !self.pause().await {
             skipped();

@@ -23,8 +23,9 @@ pub(crate) struct AdminSocket {
 }
 
 impl AdminSocket {
-    /// Binds the socket in a data directory that this process has locked. Some file systems cannot hold a socket, and
-    /// that must not stop the node, so it falls back to a temporary directory and then to no socket at all.
+    /// Binds the socket in a data directory that this process has locked. Some file systems cannot
+    /// hold a socket, and that must not stop the node, so it falls back to a temporary directory
+    /// and then to no socket at all.
     pub fn bind(data: &Path) -> Option<AdminSocket> {
         let error = match AdminSocket::bind_in(data, None) {
             Ok(socket) => return Some(socket),

@@ -28,7 +28,8 @@ pub(crate) struct Port {
     address: SocketAddr,
     security: Security,
     connections: Arc<Connections>,
-    /// These count towards the port's connection limit, and are evicted like any other quiet connection.
+    /// These count towards the port's connection limit, and are evicted like any other quiet
+    /// connection.
     handshakes: JoinSet<Option<Accepted>>,
 }
 
@@ -94,7 +95,8 @@ impl Port {
     }
 }
 
-/// Also accepts a plain connection to a port that requires TLS, so that its requests can be refused with an explanation.
+/// Also accepts a plain connection to a port that requires TLS, so that its requests can be refused
+/// with an explanation.
 async fn negotiate(
     security: Security,
     mut stream: connections::Connection,

@@ -36,8 +36,8 @@ impl TrustedProxies {
 
     /// Returns the address that a request from `peer` originally came from.
     ///
-    /// Each proxy appends its own peer to the header, so it is read from the right, up to the first address that is not a
-    /// trusted proxy's. Anything further left was written by the client.
+    /// Each proxy appends its own peer to the header, so it is read from the right, up to the first
+    /// address that is not a trusted proxy's. Anything further left was written by the client.
     pub fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if !self.contains(peer) {
             return peer;

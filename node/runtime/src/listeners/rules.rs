@@ -1,8 +1,8 @@
-//! The rules for listening beyond loopback: clients need TLS, nodes need TLS, and the cluster needs access control,
-//! unless the configuration explicitly waives them.
+//! The rules for listening beyond loopback: clients need TLS, nodes need TLS, and the cluster needs
+//! access control, unless the configuration explicitly waives them.
 //!
-//! A guarded cluster's node does not start without the first two. An open cluster only warns, so that configurations
-//! from before these rules keep working.
+//! A guarded cluster's node does not start without the first two. An open cluster only warns, so
+//! that configurations from before these rules keep working.
 
 use super::exposure::Exposure;
 use crate::config::{Config, Listen};
@@ -12,7 +12,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Marks the data directory of a guarded cluster, so that the rules can be checked before any port opens.
+/// Marks the data directory of a guarded cluster, so that the rules can be checked before any port
+/// opens.
 const MARKER: &str = "rules";
 
 fn is_exposed(address: SocketAddr) -> bool {
@@ -96,7 +97,8 @@ pub fn check(config: &Config, guarded: bool) -> Result<Vec<String>, String> {
     Ok(found)
 }
 
-/// Refuses a console URL with a path. Earlier releases accepted one, so a node that already has data gets a warning.
+/// Refuses a console URL with a path. Earlier releases accepted one, so a node that already has
+/// data gets a warning.
 ///
 /// # Errors
 /// The node must not start.

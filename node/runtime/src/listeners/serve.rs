@@ -1,5 +1,5 @@
-//! Connects the ports to the gRPC and HTTP servers. Every request gets its [`Connection`], and a port that requires TLS
-//! refuses plain requests before anything else sees them.
+//! Connects the ports to the gRPC and HTTP servers. Every request gets its [`Connection`], and a
+//! port that requires TLS refuses plain requests before anything else sees them.
 
 use super::{Accepted, AdminSocket, Port, Security, is_localhost};
 use crate::access::Connection;

@@ -36,7 +36,8 @@ impl ServerKeys {
         self.0.get().names.clone()
     }
 
-    /// Performs the handshake. Also returns the names in the client's certificate, if it presented one.
+    /// Performs the handshake. Also returns the names in the client's certificate, if it presented
+    /// one.
     pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,

@@ -1,6 +1,6 @@
-//! Starts automatic changes. It rebalances when a node joins or shards lack replicas, and replaces nodes that have been
-//! unreachable for too long or whose address a new node has taken. Only the catalog's owner does this, and
-//! never during another change.
+//! Starts automatic changes. It rebalances when a node joins or shards lack replicas, and replaces
+//! nodes that have been unreachable for too long or whose address a new node has taken. Only the
+//! catalog's owner does this, and never during another change.
 
 mod replacement;
 
@@ -20,7 +20,8 @@ use tokio::time::Instant;
 
 /// How long to wait after a node joins, in case more are joining.
 const SETTLE: Duration = Duration::from_secs(2);
-/// The delay before repairing under-replicated shards. An operator who has cancelled a change may be about to start another.
+/// The delay before repairing under-replicated shards. An operator who has cancelled a change may
+/// be about to start another.
 const HEAL_AFTER: Duration = Duration::from_secs(10);
 /// The polling interval.
 const LOOK: Duration = Duration::from_millis(500);
@@ -190,7 +191,8 @@ fn has_joined(cluster: &ClusterState) -> bool {
     })
 }
 
-/// Returns the nodes to replace. `is_overdue` is given the time since which a node has been unreachable.
+/// Returns the nodes to replace. `is_overdue` is given the time since which a node has been
+/// unreachable.
 fn to_remove(
     membership: &ClusterContext,
     cluster: &ClusterState,

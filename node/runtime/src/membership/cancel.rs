@@ -1,5 +1,5 @@
-//! Cleans up a cancelled change. Each group's partial steps are completed or undone, and the layout is set to the
-//! resulting membership.
+//! Cleans up a cancelled change. Each group's partial steps are completed or undone, and the layout
+//! is set to the resulting membership.
 
 use super::ClusterContext;
 use super::executor::{AGAIN, For, take, truth};
@@ -15,9 +15,9 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use wire::step_request::Step;
 
-// An owner that knows of the cancellation refuses late steps. One that does not may still run a step, and the voters then
-// differ from the layout until the next change, as `cluster status` shows. No replica is lost, because a node removes one only
-// after leaving its group.
+// An owner that knows of the cancellation refuses late steps. One that does not may still run a
+// step, and the voters then differ from the layout until the next change, as `cluster status`
+// shows. No replica is lost, because a node removes one only after leaving its group.
 
 /// Shards that are asked at the same time.
 const AT_ONCE: usize = 8;
@@ -32,8 +32,8 @@ pub struct AsItIs {
     pub unasked: Vec<u16>,
 }
 
-/// Settles the groups of a paused change, and returns their membership. Shards that do not respond by the deadline are left
-/// alone.
+/// Settles the groups of a paused change, and returns their membership. Shards that do not respond
+/// by the deadline are left alone.
 ///
 /// # Errors
 /// There is no layout, or what was found cannot be one.

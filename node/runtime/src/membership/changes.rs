@@ -1,6 +1,7 @@
 //! Computes the layout that a requested change would produce.
 //!
-//! It depends only on the catalog's nodes and the reachability that the caller passes in, and it changes nothing.
+//! It depends only on the catalog's nodes and the reachability that the caller passes in, and it
+//! changes nothing.
 
 use super::auto_rebalance::shares_address;
 use sojourn_cluster::layout::Layout;
@@ -34,7 +35,8 @@ impl Planned {
         self.plan.is_empty() && self.nodes.is_empty()
     }
 
-    /// Also moves the shards whose members are not those of the layout, as after a change that was cancelled.
+    /// Also moves the shards whose members are not those of the layout, as after a change that was
+    /// cancelled.
     #[must_use]
     pub fn healing(mut self, status: &v1::ClusterStatus) -> Planned {
         let is_there = |id: &NodeId| {
@@ -114,7 +116,8 @@ fn wished(
         };
         let known = cluster.nodes.get(&node).filter(|n| state_of(n) != v1::NodeState::Removed);
         let Some(known) = known else {
-            // An operator who replaces a disk and then removes the old ID may find that the cluster was quicker.
+            // An operator who replaces a disk and then removes the old ID may find that the cluster
+            // was quicker.
             let was_replaced = cluster
                 .nodes
                 .get(&node)
@@ -146,7 +149,8 @@ fn wished(
     Ok(wished)
 }
 
-/// Plans the requested change. `away` has the unreachable nodes with the reasons, and `catalog` has the catalog's voters.
+/// Plans the requested change. `away` has the unreachable nodes with the reasons, and `catalog` has
+/// the catalog's voters.
 ///
 /// # Errors
 /// A text: what is wrong with the wish and what to do instead.
@@ -201,7 +205,8 @@ pub fn plan(
         .map(|(node, state)| {
             let votes = votes.contains(&node) || catalog.contains(&node);
             let state = match state {
-                // The node is drained first, including its catalog vote, and removed when the change ends.
+                // The node is drained first, including its catalog vote, and removed when the
+                // change ends.
                 v1::NodeState::Removed if votes => v1::NodeState::Draining,
                 state => state,
             };
@@ -254,8 +259,8 @@ fn is_used(
     })
 }
 
-/// Finds a shard that would lose at least half of its voters at once and shrink by more than one. The remaining voters would
-/// take over in a single step, with no check in between.
+/// Finds a shard that would lose at least half of its voters at once and shrink by more than one.
+/// The remaining voters would take over in a single step, with no check in between.
 fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
     moves.iter().find_map(|m| {
         let voters = before.voters(m.shard).len();

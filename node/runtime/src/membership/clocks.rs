@@ -1,4 +1,5 @@
-//! Keeps this node's time confirmed: reads its peers' clocks, lets [`Trust`] judge them, and remembers the result.
+//! Keeps this node's time confirmed: reads its peers' clocks, lets [`Trust`] judge them, and
+//! remembers the result.
 
 mod file;
 
@@ -38,7 +39,8 @@ pub struct Timekeeper {
 }
 
 impl Timekeeper {
-    /// Continues from the time that the data directory remembers. Call it before anything can expire.
+    /// Continues from the time that the data directory remembers. Call it before anything can
+    /// expire.
     pub fn open(dir: &Path) -> Timekeeper {
         let trust = Trust::new(clock::read(), file::read(dir));
         let control = clock::Control::acquire();
@@ -66,7 +68,8 @@ impl Timekeeper {
                 last_confirmed = Some(Instant::now());
                 self.save();
                 tokio::time::sleep(PAUSE).await;
-                // After the pause, the decisions that were made before a correction of the time have been applied.
+                // After the pause, the decisions that were made before a correction of the time
+                // have been applied.
                 for shard in membership.shards.all() {
                     shard.check_time();
                 }
@@ -93,7 +96,8 @@ impl Timekeeper {
         }
         let responses = futures::future::join_all(requests).await;
         let samples: Vec<Sample> = responses.into_iter().flatten().flatten().collect();
-        // A start needs no more nodes than the catalog does, and only its sole voter may rely on one clock.
+        // A start needs no more nodes than the catalog does, and only its sole voter may rely on
+        // one clock.
         let voters = membership.catalog.group().members().voters;
         let fewest = if voters.iter().eq([&me]) { 1 } else { 2 };
         let majority_of = |nodes: usize| (nodes / 2 + 1).max(fewest);

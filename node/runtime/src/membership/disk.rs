@@ -1,7 +1,9 @@
-//! Monitors the data directory's disk: its free space, which decides whether signals are admitted, and whether it responds.
+//! Monitors the data directory's disk: its free space, which decides whether signals are admitted,
+//! and whether it responds.
 //!
-//! A node that is low on space hands over its shards and continues as a follower. If the nodes with enough space are
-//! not a majority, signals are rejected, because they would fill disks that the shard depends on.
+//! A node that is low on space hands over its shards and continues as a follower. If the nodes with
+//! enough space are not a majority, signals are rejected, because they would fill disks that the
+//! shard depends on.
 
 use super::ClusterContext;
 use sojourn_cluster::{DiskWatch, NodeId};
@@ -83,7 +85,8 @@ pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
     }
 }
 
-/// Returns the free space. It also syncs a file, so that a node with nothing to write notices a stall before a request does.
+/// Returns the free space. It also syncs a file, so that a node with nothing to write notices a
+/// stall before a request does.
 async fn check(membership: &ClusterContext) -> Option<u64> {
     let dir = membership.disk.dir.clone();
     let watch = membership.host.disk().clone();
@@ -100,8 +103,8 @@ async fn check(membership: &ClusterContext) -> Option<u64> {
     checked.await.ok()?
 }
 
-/// Blocks until a single write has been running for `seconds`. It needs its own thread, because a stalled disk can block all
-/// of the runtime's.
+/// Blocks until a single write has been running for `seconds`. It needs its own thread, because a
+/// stalled disk can block all of the runtime's.
 pub fn wait_for_stall(watch: &DiskWatch, seconds: u64) {
     let mut oldest = None;
     let mut lasted = 0;
@@ -112,7 +115,8 @@ pub fn wait_for_stall(watch: &DiskWatch, seconds: u64) {
     }
 }
 
-/// Updates [`Disk::history_bytes`]. Measuring waits for the history's running sync, so a slow disk leaves the previous value.
+/// Updates [`Disk::history_bytes`]. Measuring waits for the history's running sync, so a slow disk
+/// leaves the previous value.
 pub async fn measure_history(membership: Arc<ClusterContext>) {
     let measured = tokio::task::spawn_blocking(move || {
         if let Some(_measuring) = membership.disk.measuring.try_lock() {

@@ -1,5 +1,5 @@
-//! The shards whose replicas were found to differ. Nodes keep this in memory and pass it on in their status, so it survives
-//! any restart that leaves one node running.
+//! The shards whose replicas were found to differ. Nodes keep this in memory and pass it on in
+//! their status, so it survives any restart that leaves one node running.
 
 use parking_lot::Mutex;
 use sojourn_proto::cluster::Comparison;
@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 pub struct Divergence(Mutex<BTreeMap<u32, Comparison>>);
 
 impl Divergence {
-    /// Records the hashes of a shard's replicas at a log index. Returns whether other nodes need to hear of it.
+    /// Records the hashes of a shard's replicas at a log index. Returns whether other nodes need to
+    /// hear of it.
     pub fn record(&self, shard: u32, index: u64, replicas: &[ReplicaHash]) -> bool {
         let reported: Vec<&str> = replicas
             .iter()
@@ -24,7 +25,8 @@ impl Divergence {
         (differs || healed) && self.merge(&[Comparison { shard, index, differs }])
     }
 
-    /// Takes over the comparisons that are newer than the known ones. Returns whether there were any.
+    /// Takes over the comparisons that are newer than the known ones. Returns whether there were
+    /// any.
     pub fn merge(&self, comparisons: &[Comparison]) -> bool {
         let (mut latest, mut changed) = (self.0.lock(), false);
         for comparison in comparisons {

@@ -1,6 +1,7 @@
-//! Carries out the change in progress by moving each group's membership towards the layout. The catalog's owner does
-//! this, one step per shard and a few shards at a time. Each step checks the membership first and is recorded before
-//! and after it runs, so that a new catalog owner can continue.
+//! Carries out the change in progress by moving each group's membership towards the layout. The
+//! catalog's owner does this, one step per shard and a few shards at a time. Each step checks the
+//! membership first and is recorded before and after it runs, so that a new catalog owner can
+//! continue.
 
 use super::step::{Around, Next, Truth, Waits, describe, next_step};
 use super::{ClusterContext, own_groups};
@@ -24,7 +25,8 @@ use stored::change_progress::Progress;
 use tokio::time::Instant;
 use wire::step_request::Step;
 
-/// The maximum number of concurrent shard moves, since snapshots compete with requests for disk and network.
+/// The maximum number of concurrent shard moves, since snapshots compete with requests for disk and
+/// network.
 const AT_ONCE: usize = 4;
 /// The timeout of one step, after which the shard is checked again.
 const STEP_WITHIN: Duration = Duration::from_secs(20);
@@ -67,7 +69,8 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 std::future::pending::<()>().await;
             }
         };
-        // Recording a step changes the catalog too, so restart the work only if the change's ID or state differs.
+        // Recording a step changes the catalog too, so restart the work only if the change's ID or
+        // state differs.
         let id = now.change.as_ref().map(|c| (c.id.clone(), c.state));
         let mut others = membership.catalog.cluster();
         let other =
@@ -100,7 +103,8 @@ struct Carrying<'a> {
     note: Mutex<String>,
 }
 
-/// Moves the remaining shards, and then ends the change. A blocked shard does not hold up the others.
+/// Moves the remaining shards, and then ends the change. A blocked shard does not hold up the
+/// others.
 async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
     let (Some(change), Ok(layout)) = (&cluster.change, cluster.layout()) else {
         return;
@@ -211,7 +215,8 @@ impl Carrying<'_> {
 
     /// Advances a shard until it has moved or is blocked.
     async fn move_on(&self, mut moving: Moving) -> (Moving, Option<Waits>) {
-        // A live learner that is receiving a snapshot keeps its turn, since more transfers would only share the bandwidth.
+        // A live learner that is receiving a snapshot keeps its turn, since more transfers would
+        // only share the bandwidth.
         let turn = Instant::now() + TURN_MAX;
         loop {
             let awaited = match self.step(&mut moving).await {
@@ -235,7 +240,8 @@ impl Carrying<'_> {
         }
     }
 
-    /// Takes one step, and returns whether the move is complete. An error includes the node that was awaited.
+    /// Takes one step, and returns whether the move is complete. An error includes the node that
+    /// was awaited.
     async fn step(&self, moving: &mut Moving) -> Result<bool, (Waits, Option<NodeId>)> {
         let membership = self.membership;
         let shard = moving.shard;
@@ -276,7 +282,8 @@ impl Carrying<'_> {
             moving.caught_up.extend(taken.is_ok().then_some(node));
         }
         taken.map(|()| false).map_err(|why| {
-            // The shard keeps its turn, because its owner holds new messages only briefly between two tries.
+            // The shard keeps its turn, because its owner holds new messages only briefly between
+            // two tries.
             let is_sending = PeerError::of(&why) == Some(PeerError::StillSending);
             let sender = is_sending.then_some(truth.owner);
             (Waits::from(why), awaited.or(sender))
@@ -416,8 +423,9 @@ fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
         .collect()
 }
 
-/// Ends a change whose shards have all moved, and marks the departing nodes as removed. They must leave the catalog's group
-/// first: that may need their votes, and a removed node's address is forgotten.
+/// Ends a change whose shards have all moved, and marks the departing nodes as removed. They must
+/// leave the catalog's group first: that may need their votes, and a removed node's address is
+/// forgotten.
 async fn end(membership: &ClusterContext, id: &str) {
     let members = membership.catalog.group().members();
     let leaving = membership.topology.cluster().changing().map_or_else(Vec::new, removed);

@@ -1,7 +1,8 @@
-//! Lets running attempts finish before a shard changes its owner or a node stops, so that no message is sent twice.
+//! Lets running attempts finish before a shard changes its owner or a node stops, so that no
+//! message is sent twice.
 //!
-//! Committing a result needs a majority. A stopping node therefore also waits for the attempts of other nodes' shards that
-//! will have no majority without it.
+//! Committing a result needs a majority. A stopping node therefore also waits for the attempts of
+//! other nodes' shards that will have no majority without it.
 
 use super::ClusterContext;
 use futures::future::join_all;
@@ -16,7 +17,8 @@ use std::time::Duration;
 use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// How long a planned change of owner waits for running attempts. This is the default timeout of a webhook.
+/// How long a planned change of owner waits for running attempts. This is the default timeout of a
+/// webhook.
 pub const SETTLE_WITHIN: Duration = Duration::from_secs(15);
 /// The longest that [`settle_for_stop`] takes.
 pub const LONGEST_SETTLE: Duration = SETTLE_WITHIN.saturating_add(RECORD_LEASES_WITHIN);
@@ -45,7 +47,8 @@ pub struct Handover {
 }
 
 impl Handover {
-    /// Delays this node's stop while the returned guard lives, because closing a worker's stream would lose its results.
+    /// Delays this node's stop while the returned guard lives, because closing a worker's stream
+    /// would lose its results.
     pub fn busy_worker(&self) -> watch::Receiver<()> {
         self.busy_workers.subscribe()
     }
@@ -55,7 +58,8 @@ impl Handover {
         timeout_at(until, self.notices.write()).await.ok()
     }
 
-    /// Holds a shard for a transfer, or continues the hold of the previous try. Also returns when the hold began.
+    /// Holds a shard for a transfer, or continues the hold of the previous try. Also returns when
+    /// the hold began.
     fn hold(&self, shard: &Arc<Shard>) -> (Arc<SendingHold>, Instant) {
         let mut transfers = self.transfers.lock();
         if let Some((hold, since)) = transfers.get(&shard.number)
@@ -70,16 +74,19 @@ impl Handover {
 }
 
 impl ClusterContext {
-    /// Lets the catalog's owner send a notice, unless it is handing over. Keep the guard until the result is committed.
+    /// Lets the catalog's owner send a notice, unless it is handing over. Keep the guard until the
+    /// result is committed.
     pub fn start_notice(&self) -> Option<RwLockReadGuard<'_, ()>> {
         self.handover.notices.try_read().ok().filter(|_| !self.stopping.is_cancelled())
     }
 }
 
-/// Transfers a shard once its running attempts have finished. Sending resumes here if the transfer fails.
+/// Transfers a shard once its running attempts have finished. Sending resumes here if the transfer
+/// fails.
 ///
 /// # Errors
-/// As for [`TransferError`]. If the caller `will_retry`, slow attempts are an error too, for up to a minute.
+/// As for [`TransferError`]. If the caller `will_retry`, slow attempts are an error too, for up to
+/// a minute.
 pub async fn transfer(
     membership: &ClusterContext,
     shard: &Arc<Shard>,
@@ -122,7 +129,8 @@ pub async fn transfer(
     outcome
 }
 
-/// Keeps a hold briefly while this node still owns the shard. A transfer that has timed out may yet succeed or be retried.
+/// Keeps a hold briefly while this node still owns the shard. A transfer that has timed out may yet
+/// succeed or be retried.
 pub(super) fn linger(membership: &ClusterContext, hold: Arc<SendingHold>) {
     let stopping = membership.stopping.clone();
     let until = Instant::now() + LINGER;
@@ -145,7 +153,8 @@ pub(super) fn warn_unsettled(shard: &Shard) {
     );
 }
 
-/// Stops sending on this node, and waits for every attempt that its stop would interrupt. Keep the holds until it has stopped.
+/// Stops sending on this node, and waits for every attempt that its stop would interrupt. Keep the
+/// holds until it has stopped.
 pub async fn settle_for_stop(membership: &ClusterContext) -> Vec<SendingHold> {
     let shards = membership.shards.all();
     let holds: Vec<_> = shards.iter().map(Shard::hold_sending).collect();
@@ -194,7 +203,8 @@ async fn announce(membership: &ClusterContext, node: NodeId) {
     }
 }
 
-/// Handles another node's announcement. Shards that are about to lose their majority stop sending until they have one again.
+/// Handles another node's announcement. Shards that are about to lose their majority stop sending
+/// until they have one again.
 pub(super) async fn prepare_for_stop(membership: Arc<ClusterContext>, node: NodeId) {
     let now = Instant::now();
     membership.handover.announced.lock().insert(node, now);

@@ -1,7 +1,8 @@
 //! Verifies this node's history files in the background, after it starts and then daily.
 //!
-//! A node with damaged history reports it and hands over its shards, so that intact replicas serve queries and backups.
-//! It continues as a follower, and keeps any shard that no other node can take.
+//! A node with damaged history reports it and hands over its shards, so that intact replicas serve
+//! queries and backups. It continues as a follower, and keeps any shard that no other node can
+//! take.
 
 use super::ClusterContext;
 use sojourn_engine::history::Store;

@@ -1,5 +1,5 @@
-//! Transfers shards to their preferred owners, one at a time and only to a reachable, caught-up voter. On shutdown, it
-//! transfers all shards to any nodes that can take them.
+//! Transfers shards to their preferred owners, one at a time and only to a reachable, caught-up
+//! voter. On shutdown, it transfers all shards to any nodes that can take them.
 
 use super::handover::{SETTLE_WITHIN, linger, warn_unsettled};
 use super::{ClusterContext, own_groups};
@@ -114,8 +114,8 @@ fn misplaced(
     })
 }
 
-/// Whether a node appears able to own a shard: it is reachable and not leaving, its replica is following with full history, and
-/// its catalog has reached the shard's position.
+/// Whether a node appears able to own a shard: it is reachable and not leaving, its replica is
+/// following with full history, and its catalog has reached the shard's position.
 pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u64) -> bool {
     let mine;
     let heard;
@@ -139,13 +139,14 @@ pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u
         && groups.iter().any(|g| g.group == id && g.history_whole && there(&g.role))
 }
 
-/// Hands over every group that another node can take, the catalog last, and returns how many of them this node still owns.
-/// Running attempts get up to half of the time.
+/// Hands over every group that another node can take, the catalog last, and returns how many of
+/// them this node still owns. Running attempts get up to half of the time.
 pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize {
     let until = Instant::now() + within;
     let shards = membership.shards.all();
     let mut leaving = tokio::task::JoinSet::new();
-    // Each transfer is an election, so only a few run at once, unless requests are failing or slow in the meantime.
+    // Each transfer is an election, so only a few run at once, unless requests are failing or slow
+    // in the meantime.
     let at_once = if membership.fitness().is_impaired() { shards.len() } else { 4 };
     let turns = Arc::new(tokio::sync::Semaphore::new(at_once));
     for shard in &shards {

@@ -1,8 +1,9 @@
 //! How a node learns the cluster's feature level, and which peers it refuses.
 //!
-//! Levels from 8 up are stored in the catalog when the operator finishes an upgrade. Level 7 cannot be stored there, because
-//! the level 7 release stops at catalog entries that it does not know. Each node therefore works out for itself that the
-//! cluster has reached level 7, records that in its data folder, and tells its peers.
+//! Levels from 8 up are stored in the catalog when the operator finishes an upgrade. Level 7 cannot
+//! be stored there, because the level 7 release stops at catalog entries that it does not know.
+//! Each node therefore works out for itself that the cluster has reached level 7, records that in
+//! its data folder, and tells its peers.
 
 use super::ClusterContext;
 use sojourn_cluster::NodeId;
@@ -13,7 +14,8 @@ use std::time::Duration;
 /// The pause before another attempt to record the level.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// The level that a peer supports, given the one in its request. Requests carry a level from level 8 on.
+/// The level that a peer supports, given the one in its request. Requests carry a level from level
+/// 8 on.
 pub fn supported_by(stated: u32) -> u32 {
     stated.max(LAST_AUTOMATIC_LEVEL)
 }
@@ -58,7 +60,8 @@ fn reached_automatic_level(membership: &ClusterContext) -> bool {
     let heard = membership.topology.heard();
     let supports = |node: NodeId| match heard.get(&node).map(|heard| &heard.status) {
         Some(Some(status)) => status.events >= LAST_AUTOMATIC_LEVEL,
-        // The peer may have been rolled back since the two last met, so give it the chance to respond.
+        // The peer may have been rolled back since the two last met, so give it the chance to
+        // respond.
         None if membership.folder_level.predates_levels() => false,
         // Releases before level 7 do not introduce themselves.
         Some(None) | None => membership.search.introductions.has_met(node),
@@ -82,7 +85,8 @@ fn known_level(membership: &ClusterContext) -> u32 {
     level
 }
 
-/// Brings the folder's level, and then the level in effect, up to date. Returns whether that succeeded.
+/// Brings the folder's level, and then the level in effect, up to date. Returns whether that
+/// succeeded.
 pub async fn refresh(membership: &ClusterContext) -> bool {
     let level = known_level(membership);
     let folder = membership.folder_level.clone();

@@ -1,5 +1,5 @@
-//! Reports the status of this node's groups and runs change steps in them. It is called locally, and by other nodes
-//! through [`super::peer_api`].
+//! Reports the status of this node's groups and runs change steps in them. It is called locally,
+//! and by other nodes through [`super::peer_api`].
 
 use super::ClusterContext;
 use super::peer_api::wait;
@@ -168,7 +168,8 @@ pub async fn hash_at(
     let Some(shard) = u16::try_from(shard).ok().and_then(|n| membership.shards.local(n)) else {
         return why(format!("node {} has no replica of it", membership.me));
     };
-    // The hash is ready once the entry is applied, unless a snapshot covered it, in which case there is none.
+    // The hash is ready once the entry is applied, unless a snapshot covered it, in which case
+    // there is none.
     let mut applied = shard.group.applied();
     let there = applied.wait_for(|at| at.is_some_and(|at| at.index >= index));
     if !matches!(tokio::time::timeout_at(until, there).await, Ok(Ok(_))) {
@@ -206,8 +207,8 @@ pub async fn propose_verify(
     answer
 }
 
-/// Whether a step belongs to the change in progress, as far as this node knows. A late step would invalidate a layout that has
-/// been derived since.
+/// Whether a step belongs to the change in progress, as far as this node knows. A late step would
+/// invalidate a layout that has been derived since.
 fn is_of_its_change(cluster: &ClusterState, request: &wire::StepRequest) -> bool {
     let change = cluster.changing().filter(|c| c.id == request.change);
     // Manual steps and those from older versions name no change.

@@ -24,7 +24,8 @@ const JOIN_WITHIN: Duration = Duration::from_secs(5);
 const MEMBERS_WITHIN: Duration = Duration::from_secs(2);
 /// The longest wait that a peer can request.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// A request is forwarded at most once: the next node either owns the catalog or does not know the owner.
+/// A request is forwarded at most once: the next node either owns the catalog or does not know the
+/// owner.
 const HOPS_MAX: u32 = 1;
 
 #[derive(Clone)]

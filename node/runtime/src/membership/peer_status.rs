@@ -1,5 +1,6 @@
-//! Long-polls the other nodes for their status. The responses tell this node who owns each shard, which nodes are down
-//! and since when, whether its own clock is reliable, and whether it is still a member.
+//! Long-polls the other nodes for their status. The responses tell this node who owns each shard,
+//! which nodes are down and since when, whether its own clock is reliable, and whether it is still
+//! a member.
 
 use super::topology::Topology;
 use crate::identity::introductions::Introductions;

@@ -1,4 +1,5 @@
-//! Opens the replicas that the layout assigns to this node, and removes those that it no longer assigns.
+//! Opens the replicas that the layout assigns to this node, and removes those that it no longer
+//! assigns.
 //!
 //! It only makes sure that a replica exists. [`super::executor`] changes a group's voters.
 
@@ -32,12 +33,12 @@ use tokio_util::sync::CancellationToken;
 const ASK_WITHIN: Duration = Duration::from_secs(2);
 /// The retry delay for opening or removing a replica.
 const AGAIN: Duration = Duration::from_secs(1);
-/// The minimum interval between reopenings of a replica that keeps closing itself. It may be damaged, and each attempt reads
-/// its checkpoint.
+/// The minimum interval between reopenings of a replica that keeps closing itself. It may be
+/// damaged, and each attempt reads its checkpoint.
 const REOPEN_AFTER: Duration = Duration::from_secs(10);
 
-// Only shard replicas are reopened. If the catalog's replica, which `bootstrap` opens, closes itself, the node must be
-// restarted.
+// Only shard replicas are reopened. If the catalog's replica, which `bootstrap` opens, closes
+// itself, the node must be restarted.
 
 /// The latest error of each replica that cannot be opened, reopened or removed, by shard.
 pub type ReplicaFailures = Arc<Mutex<BTreeMap<u16, String>>>;
@@ -88,7 +89,8 @@ enum Mismatch {
     Failed(#[from] NodeError),
 }
 
-/// Whether a replica belongs on a node: the layout names it, or it is being moved away and has not been yet.
+/// Whether a replica belongs on a node: the layout names it, or it is being moved away and has not
+/// been yet.
 fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) -> bool {
     layout.voters(ShardId(shard)).contains(&me)
         || cluster.changing().is_some_and(|change| {
@@ -102,7 +104,8 @@ fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) ->
 }
 
 impl ReplicaManager {
-    /// Opens this node's replicas in parallel, so that a restart uses all cores for checkpoints and log replay.
+    /// Opens this node's replicas in parallel, so that a restart uses all cores for checkpoints and
+    /// log replay.
     ///
     /// # Errors
     /// One cannot be opened.
@@ -126,7 +129,8 @@ impl ReplicaManager {
         let mut opening = JoinSet::new();
         for number in 0..layout.shards() {
             let named = layout.voters(ShardId(number)).contains(&self.me);
-            // A stored replica may still be a member despite the layout, so keep it until its group confirms otherwise.
+            // A stored replica may still be a member despite the layout, so keep it until its group
+            // confirms otherwise.
             let there = stored.contains(&GroupId::of_shard(ShardId(number)));
             if (named || there) && !self.leaving.lock().contains(&number) {
                 let replicas = self.clone();
@@ -164,8 +168,8 @@ impl ReplicaManager {
             match now.layout() {
                 Ok(layout) => {
                     let named = |n: &u16| layout.voters(ShardId(*n)).contains(&self.me);
-                    // Open replicas first, because other nodes are waiting for them. Removal needs their confirmation and can
-                    // be slow.
+                    // Open replicas first, because other nodes are waiting for them. Removal needs
+                    // their confirmation and can be slow.
                     let (first, then): (Vec<u16>, Vec<u16>) = (0..layout.shards()).partition(named);
                     for number in first.into_iter().chain(then) {
                         if !named(&number) && cluster.has_changed().unwrap_or(true) {
@@ -195,7 +199,8 @@ impl ReplicaManager {
                 if reported.is_empty() {
                     cluster.changed().await.is_ok()
                 } else {
-                    // Retry on a timer too, since nothing announces that a file system has recovered, for example.
+                    // Retry on a timer too, since nothing announces that a file system has
+                    // recovered, for example.
                     let _ = tokio::time::timeout(AGAIN, cluster.changed()).await;
                     true
                 }
@@ -266,8 +271,9 @@ impl ReplicaManager {
         Ok(self.end_leaving(id, number, false).await?)
     }
 
-    /// Reopens a replica if it has closed itself. A race in openraft can end a group's task although its data is intact, and a
-    /// state machine that failed to apply an entry may succeed after a restart.
+    /// Reopens a replica if it has closed itself. A race in openraft can end a group's task
+    /// although its data is intact, and a state machine that failed to apply an entry may succeed
+    /// after a restart.
     async fn open_again(&self, shard: Arc<Shard>, layout: &Layout) -> Result<(), NodeError> {
         let number = shard.number;
         let role = shard.group.role().borrow().clone();
@@ -307,8 +313,9 @@ impl ReplicaManager {
         Ok(())
     }
 
-    /// Asks the shard's owner whether this node has left the group. The catalog records only the intent: a late step may
-    /// still have made this node a voter, and a voter that deletes its log and vote can lose acknowledged data.
+    /// Asks the shard's owner whether this node has left the group. The catalog records only the
+    /// intent: a late step may still have made this node a voter, and a voter that deletes its log
+    /// and vote can lose acknowledged data.
     async fn belongs_no_more(&self, number: u16) -> Result<(), String> {
         let owner = match self.topology.owner(number) {
             Owner::There(owner) => owner,
@@ -343,7 +350,8 @@ impl ReplicaManager {
 
     async fn forget(&self, id: GroupId, number: u16) -> Result<(), NodeError> {
         let other = |e: &dyn std::error::Error| NodeError::other(e);
-        // Write the marker first, so that after a crash the partial replica is not opened and its removal resumes.
+        // Write the marker first, so that after a crash the partial replica is not opened and its
+        // removal resumes.
         self.host.mark_forgotten(id).await.map_err(|e| other(&e))?;
         let history = self.history.clone();
         tokio::task::spawn_blocking(move || history.forget_shard(number))
@@ -412,8 +420,8 @@ impl ReplicaManager {
     }
 }
 
-/// Logs that a replica was rebuilt. Nothing is lost, but the operator should investigate. `known` means that history records a
-/// checkpoint.
+/// Logs that a replica was rebuilt. Nothing is lost, but the operator should investigate. `known`
+/// means that history records a checkpoint.
 pub fn report_rebuild(group: &Group, known: bool) {
     let opened = group.opened();
     let from = match &opened.source {

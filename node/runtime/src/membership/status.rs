@@ -1,4 +1,5 @@
-//! Builds the API's view of nodes, shards and changes from local state and peer reports. It does not assess health.
+//! Builds the API's view of nodes, shards and changes from local state and peer reports. It does
+//! not assess health.
 
 use super::topology::Owner;
 use super::{ClusterContext, own_groups};

@@ -67,7 +67,8 @@ pub enum Next {
     Wait(Waits),
 }
 
-/// Chooses the next step towards the target voters. `caught_up` lists the nodes with complete replicas.
+/// Chooses the next step towards the target voters. `caught_up` lists the nodes with complete
+/// replicas.
 pub fn next_step(
     truth: &Truth,
     target: &[NodeId],

@@ -1,5 +1,5 @@
-//! Tracks each shard's owner, from local groups and from other nodes' reports. This is only a routing hint, because a
-//! node rejects requests for shards that it does not own.
+//! Tracks each shard's owner, from local groups and from other nodes' reports. This is only a
+//! routing hint, because a node rejects requests for shards that it does not own.
 
 use super::divergence::Divergence;
 use super::shards::Shards;
@@ -72,8 +72,8 @@ impl Topology {
         self.version.subscribe()
     }
 
-    /// A counter that rises when this node's own status changes. Peer reports never raise it, or two nodes would wake each
-    /// other forever.
+    /// A counter that rises when this node's own status changes. Peer reports never raise it, or
+    /// two nodes would wake each other forever.
     pub fn own_version(&self) -> watch::Receiver<u64> {
         self.own.subscribe()
     }
@@ -114,14 +114,15 @@ impl Topology {
         away
     }
 
-    /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is assumed to.
+    /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is
+    /// assumed to.
     pub fn takes_calls(&self, node: NodeId) -> bool {
         let heard = self.heard.lock();
         heard.get(&node).and_then(|h| h.status.as_ref()).is_none_or(|s| s.takes_calls)
     }
 
-    /// The nodes that are too old to store drafts, version notes and tests. One that has not responded yet is assumed to be
-    /// current.
+    /// The nodes that are too old to store drafts, version notes and tests. One that has not
+    /// responded yet is assumed to be current.
     pub fn without_drafts(&self) -> Vec<NodeId> {
         let heard = self.heard.lock();
         let earlier = heard
@@ -130,8 +131,8 @@ impl Topology {
         earlier.map(|(node, _)| *node).collect()
     }
 
-    /// A shard's owner according to the local replica, unless another node claims a later term. A replica outside its group
-    /// does not learn of new leaders.
+    /// A shard's owner according to the local replica, unless another node claims a later term. A
+    /// replica outside its group does not learn of new leaders.
     pub fn owner(&self, number: u16) -> Owner {
         let group = GroupId::of_shard(ShardId(number));
         if let Some(shard) = self.shards.local(number) {
@@ -247,7 +248,8 @@ impl Topology {
     }
 }
 
-/// Whether a status has changed in a way that callers wait for. Clocks and log positions always change, so they are ignored.
+/// Whether a status has changed in a way that callers wait for. Clocks and log positions always
+/// change, so they are ignored.
 fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     let same = |(old, new): (&wire::GroupStatus, &wire::GroupStatus)| {
         let applied = new.applied;

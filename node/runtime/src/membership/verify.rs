@@ -98,7 +98,8 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
     }
 }
 
-/// Records a comparison, so that every node reports differing replicas until a later one finds them equal.
+/// Records a comparison, so that every node reports differing replicas until a later one finds them
+/// equal.
 pub fn record(membership: &ClusterContext, shard: u16, index: u64, replicas: &[v1::ReplicaHash]) {
     let topology = &membership.topology;
     if topology.divergence.record(shard.into(), index, replicas) {

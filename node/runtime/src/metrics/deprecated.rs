@@ -1,5 +1,5 @@
-//! Derives the deprecated families, which have a `what` label and remain for existing dashboards. New metrics are not added
-//! here.
+//! Derives the deprecated families, which have a `what` label and remain for existing dashboards.
+//! New metrics are not added here.
 
 use super::scrape::Scrape;
 use sojourn_cluster::HostStats;

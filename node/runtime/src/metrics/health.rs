@@ -5,7 +5,8 @@ use crate::context::ApiContext;
 use crate::health::problems;
 use sojourn_proto::v1::{Breaker, HealthLevel, NodeStatus};
 
-/// The only notices that `sojourn_problems` counts. Released alert rules take any other kind for a degraded cluster.
+/// The only notices that `sojourn_problems` counts. Released alert rules take any other kind for a
+/// degraded cluster.
 const NOTICES_IN_PROBLEMS: [&str; 4] =
     ["versions_differ", "change_paused", "near_limit", "sending_paused"];
 

@@ -8,7 +8,8 @@ use sojourn_journey::data::time::Time;
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::BTreeMap;
 
-/// Moves the shards' counts into `fired`, so that the histogram does not fall when a replica leaves this node.
+/// Moves the shards' counts into `fired`, so that the histogram does not fall when a replica leaves
+/// this node.
 pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
     let now = clock::wall();
     let age = |since: Time| now.0.saturating_sub(since.0).max(0) as f64 / 1e6;

@@ -1,4 +1,5 @@
-//! Metrics for the process's memory. They come from Linux's `/proc` and `/sys`, and are absent elsewhere.
+//! Metrics for the process's memory. They come from Linux's `/proc` and `/sys`, and are absent
+//! elsewhere.
 
 use super::scrape::Scrape;
 use std::path::Path;
@@ -36,7 +37,8 @@ fn bytes_of(text: &str, key: &str) -> Option<u64> {
     kibibytes.checked_mul(1_024)
 }
 
-/// Returns the lowest memory limit of the process's control group and its ancestors, in cgroup v2 or v1.
+/// Returns the lowest memory limit of the process's control group and its ancestors, in cgroup v2
+/// or v1.
 fn cgroup_limit(memberships: &str, mount: &Path) -> Option<u64> {
     let limits = memberships.lines().filter_map(|line| {
         let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;

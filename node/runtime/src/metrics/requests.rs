@@ -43,7 +43,8 @@ impl Requests {
     }
 }
 
-/// Measures one request, even if its client gives up. Otherwise, the slowest requests would be missing.
+/// Measures one request, even if its client gives up. Otherwise, the slowest requests would be
+/// missing.
 struct Timer<'a> {
     requests: &'a Requests,
     method: &'a str,

@@ -3,7 +3,8 @@
 use prometheus::proto::{Bucket, LabelPair, Metric, MetricFamily, MetricType};
 use std::collections::BTreeMap;
 
-/// A metric's name, help text and value. A name that ends in `_total` is a counter, and any other is a gauge.
+/// A metric's name, help text and value. A name that ends in `_total` is a counter, and any other
+/// is a gauge.
 pub type Sample = (&'static str, &'static str, u64);
 
 /// The metrics of one scrape, by name.
@@ -38,7 +39,8 @@ impl Scrape {
         }
     }
 
-    /// Adds a histogram. `counts` has one entry for each upper bound, and a last one for everything above them.
+    /// Adds a histogram. `counts` has one entry for each upper bound, and a last one for everything
+    /// above them.
     pub fn add_histogram(
         &mut self,
         (name, help): (&'static str, &str),

@@ -8,8 +8,9 @@ use sojourn_engine::history::Store;
 use std::fs::File;
 use std::sync::Arc;
 
-/// Opens the history while another thread opens the log of `host`, if that log exists. The log's error is returned
-/// separately, so that a node that has been removed from its cluster reports that instead.
+/// Opens the history while another thread opens the log of `host`, if that log exists. The log's
+/// error is returned separately, so that a node that has been removed from its cluster reports that
+/// instead.
 pub(super) async fn open_history_and_log(
     folder: &Folder,
     host: Option<HostConfig>,
@@ -22,7 +23,8 @@ pub(super) async fn open_history_and_log(
     };
     let log = tokio::task::spawn_blocking(move || open_log(&host, Arc::new(DefaultFileSystem)));
     let history = open_history(folder, has_log);
-    // Wait even if the history is damaged, so that the thread does not outlive the lock on the data directory.
+    // Wait even if the history is damaged, so that the thread does not outlive the lock on the data
+    // directory.
     let log = log.await.map_err(|e| NodeError::other(&e))?;
     Ok((history?, log.map(Some)))
 }

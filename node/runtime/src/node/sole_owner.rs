@@ -12,7 +12,8 @@ use tokio::time::{Instant, timeout_at};
 /// How long the start waits for the peers to confirm that they have no part in these shards.
 const CONFIRMED_WITHIN: Duration = Duration::from_secs(15);
 
-/// Waits until this node owns the shards for which it is the only voter, and checks that their history matches their log.
+/// Waits until this node owns the shards for which it is the only voter, and checks that their
+/// history matches their log.
 pub(super) async fn own_what_nobody_else_can(
     host: &Host,
     shards: &Shards,

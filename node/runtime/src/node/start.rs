@@ -77,7 +77,8 @@ struct Replicas {
     membership: Arc<ClusterContext>,
 }
 
-/// The parts of the API that actions also use, and that must therefore exist before the replicas open.
+/// The parts of the API that actions also use, and that must therefore exist before the replicas
+/// open.
 struct Intake {
     queue: Arc<ForwardQueue>,
     handed: Handed,
@@ -178,7 +179,8 @@ async fn run_phases(
     let api = registry.api.clone();
     crate::register::register(&mut registry);
     (features.register)(&mut registry);
-    // Other nodes send requests and forward calls before this one is ready, so serve them before waiting for anything.
+    // Other nodes send requests and forward calls before this one is ready, so serve them before
+    // waiting for anything.
     storage.peer_services.set(registry.all_peer_services());
 
     let supervisor = replicas.replicas.supervisor.actor.clone();
@@ -328,7 +330,8 @@ impl<'a> Startup<'a> {
         Ok((search, catalog))
     }
 
-    /// Opens the replicas that the layout assigns to this node, with everything that their actions need.
+    /// Opens the replicas that the layout assigns to this node, with everything that their actions
+    /// need.
     async fn open_replicas(
         &mut self,
         storage: &Storage,
@@ -470,8 +473,8 @@ impl<'a> Startup<'a> {
         Ok(Registry::new(api, self.config, own_address, gone))
     }
 
-    /// Waits for the shards that only this node can own, and starts the background jobs. The returned channel reports why
-    /// the cluster has rejected this node, if it does.
+    /// Waits for the shards that only this node can own, and starts the background jobs. The
+    /// returned channel reports why the cluster has rejected this node, if it does.
     async fn start_jobs(
         &mut self,
         storage: &Storage,
@@ -484,8 +487,8 @@ impl<'a> Startup<'a> {
         let Replicas { replicas, membership } = replicas;
         let topology = &membership.topology;
         let layout = topology.cluster().layout().map_err(NodeError::Other)?;
-        // Start listening to peers before waiting for anything. Without their addresses, this node could not be elected,
-        // although its log may be the longest.
+        // Start listening to peers before waiting for anything. Without their addresses, this node
+        // could not be elected, although its log may be the longest.
         let (unwanted_tx, unwanted) = watch::channel(None);
         let hear = peer_status::hear(
             topology.clone(),

@@ -1,7 +1,8 @@
 //! Repeats a call at the record where its customer or execution lives now.
 //!
-//! A handler on the owner returns [`moved`] or [`merging`]. The node that received the call acts on both, so owners never
-//! forward, clients never see a redirect, and a call that meets no pointer takes no extra hop.
+//! A handler on the owner returns [`moved`] or [`merging`]. The node that received the call acts on
+//! both, so owners never forward, clients never see a redirect, and a call that meets no pointer
+//! takes no extra hop.
 
 use crate::errors;
 use crate::forward::context::CallContext;
@@ -60,8 +61,9 @@ pub fn is_redirect(status: &Status) -> bool {
     matches!(errors::reason(status).as_deref(), Some(MOVED | "merging"))
 }
 
-/// Makes a call at the record with the hash `start`, and again wherever that redirects it. `attempt` receives the call,
-/// with [`CallContext::record`] set, and the hash of the record to ask.
+/// Makes a call at the record with the hash `start`, and again wherever that redirects it.
+/// `attempt` receives the call, with [`CallContext::record`] set, and the hash of the record to
+/// ask.
 ///
 /// # Errors
 /// Those of `attempt`, or [`merging`] if a merge does not finish before the deadline.

@@ -93,7 +93,8 @@ async fn at_owner(
     owners.at_owner(call, Kind::Read, shard, request, here, Ask).await
 }
 
-/// Steps are not subject to admission control, because signals may be waiting for the merge that they complete.
+/// Steps are not subject to admission control, because signals may be waiting for the merge that
+/// they complete.
 async fn ask_here(
     shard: Arc<Shard>,
     call: &CallContext,
@@ -140,7 +141,8 @@ pub fn routed(
     Ok((record, input))
 }
 
-/// Wraps a record's answer to a routed signal for the stream between nodes, which carries only receipts and errors.
+/// Wraps a record's answer to a routed signal for the stream between nodes, which carries only
+/// receipts and errors.
 pub fn answer_as_error(answer: Answer) -> v1::ItemError {
     v1::ItemError {
         code: Code::Unavailable as i32,

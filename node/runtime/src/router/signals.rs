@@ -1,5 +1,6 @@
-//! The entry point for all signals that this node receives or sends. In a workspace that links identifiers, a signal may
-//! visit several records, so signals with the same first identifier are routed one at a time to keep their order.
+//! The entry point for all signals that this node receives or sends. In a workspace that links
+//! identifiers, a signal may visit several records, so signals with the same first identifier are
+//! routed one at a time to keep their order.
 
 use super::peer;
 use crate::context::ApiContext;
@@ -53,7 +54,8 @@ struct Lanes {
 pub type ReadTimeline =
     fn(Arc<ApiContext>, v1::TimelineRequest) -> Outcome<'static, v1::TimelineResponse>;
 
-/// Routes signals to their customers. The shards hold this, so it keeps neither the queue nor the services alive.
+/// Routes signals to their customers. The shards hold this, so it keeps neither the queue nor the
+/// services alive.
 pub struct SignalRouter {
     queue: Weak<ForwardQueue>,
     api: OnceLock<Weak<ApiContext>>,
@@ -71,7 +73,8 @@ fn overloaded(cause: &'static str) -> Reply {
 }
 
 impl SignalRouter {
-    /// Creates a router that can deliver signals, but no steps of merges until it is [connected](Self::connect).
+    /// Creates a router that can deliver signals, but no steps of merges until it is
+    /// [connected](Self::connect).
     pub fn new(queue: &Arc<ForwardQueue>, catalog: Arc<Catalog>) -> Arc<SignalRouter> {
         Arc::new(SignalRouter {
             queue: Arc::downgrade(queue),
@@ -187,7 +190,8 @@ impl SignalRouter {
         }
     }
 
-    /// Routes a lane's signals until it is empty. The first may already have a reply from its first record.
+    /// Routes a lane's signals until it is empty. The first may already have a reply from its first
+    /// record.
     async fn run_lane(self: Arc<Self>, lane: u64, first: Job, mut first_reply: Option<Reply>) {
         let mut next = Some(first);
         while let Some(job) = next {
@@ -217,7 +221,8 @@ impl SignalRouter {
         next
     }
 
-    /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go back to their senders so as not to overtake.
+    /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go
+    /// back to their senders so as not to overtake.
     fn advance(&self, lane: u64, bytes: usize, return_all: bool) -> (Option<Job>, VecDeque<Job>) {
         let mut lanes = self.lanes.lock();
         let next =

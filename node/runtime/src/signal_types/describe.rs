@@ -14,7 +14,8 @@ pub(super) const NULL: &str = "null";
 
 type Object = BTreeMap<String, Value>;
 
-/// A hash of a signal's names and kinds of values. It runs for every signal, so it does not allocate.
+/// A hash of a signal's names and kinds of values. It runs for every signal, so it does not
+/// allocate.
 pub(super) fn shape(space: &str, signal: &Signal) -> u64 {
     let names = signal.identifiers.iter().map(|i| i.name.as_str());
     let hash = [space, &signal.kind, &signal.source]

@@ -13,7 +13,8 @@ pub(super) struct Feed(Mutex<Ring>);
 
 struct Ring {
     items: VecDeque<Item>,
-    /// The number of the next item. It starts at the time of the process's start, so cursors survive restarts.
+    /// The number of the next item. It starts at the time of the process's start, so cursors
+    /// survive restarts.
     next: u64,
 }
 
@@ -27,7 +28,8 @@ struct Item {
 /// An item owns its bytes, because a slice would keep a whole request or log entry alive.
 #[derive(Clone)]
 enum Content {
-    /// A copy of the signal's decision. The signal and receipt are derived from it only if someone reads the feed.
+    /// A copy of the signal's decision. The signal and receipt are derived from it only if someone
+    /// reads the feed.
     Record { record: Vec<u8>, position: v1::Position, exact_time: bool },
     /// A signal without a suitable record, such as a duplicate or a large signal.
     Encoded { signal: Vec<u8>, receipt: Vec<u8>, shortened: bool },
@@ -116,8 +118,8 @@ impl Feed {
         }
     }
 
-    /// Reads from this node's position in the cursor, which has one `NODE:NUMBER` for each node. The request's workspace
-    /// and limit must be filled in.
+    /// Reads from this node's position in the cursor, which has one `NODE:NUMBER` for each node.
+    /// The request's workspace and limit must be filled in.
     pub fn read(
         &self,
         node: u64,

@@ -1,4 +1,5 @@
-//! Rebuilds the catalogue from the history of a restored cluster, because backups do not contain it.
+//! Rebuilds the catalogue from the history of a restored cluster, because backups do not contain
+//! it.
 
 use super::{SHAPES, SignalTypes, describe};
 use prost::Message;
@@ -24,7 +25,8 @@ impl Rebuild {
         Rebuild { catalogue: SignalTypes::open(dir, None), newest: vec![(0, 0); SHAPES] }
     }
 
-    /// Adds a shard's recorded signals. Blocks. Damaged history is skipped, because it must not prevent a restore.
+    /// Adds a shard's recorded signals. Blocks. Damaged history is skipped, because it must not
+    /// prevent a restore.
     pub fn add(&mut self, shard: &ShardMachine) {
         let hashes = Vec::from_iter(shard.state.lock().buckets.iter().map(|(hash, _)| *hash));
         for hash in hashes {
@@ -61,7 +63,8 @@ impl Rebuild {
         }
     }
 
-    /// Writes the catalogue without example values, which may mention a customer who has been erased.
+    /// Writes the catalogue without example values, which may mention a customer who has been
+    /// erased.
     ///
     /// # Errors
     /// The file cannot be written.

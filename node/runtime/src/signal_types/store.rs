@@ -1,4 +1,5 @@
-//! The catalogue's entries. Merging keeps the newest of each, and at a limit the least recently seen make room.
+//! The catalogue's entries. Merging keeps the newest of each, and at a limit the least recently
+//! seen make room.
 
 use super::describe::NULL;
 use crate::limits;
@@ -12,7 +13,8 @@ const INCOMPLETE_FOR: i64 = 7 * 86_400 * 1_000_000;
 
 pub(super) struct Store {
     workspaces: BTreeMap<String, Workspace>,
-    /// Increases with every change. It starts at the time of the process's start, so it also increases across restarts.
+    /// Increases with every change. It starts at the time of the process's start, so it also
+    /// increases across restarts.
     revision: i64,
     /// Increases when a type or field is added or removed.
     layout: u64,
@@ -90,7 +92,8 @@ impl Store {
 
     pub fn add(&mut self, space: &str, new: stored::SeenType) {
         let Some(mut seen) = new.seen else { return };
-        // An address that is used as a key is a customer's data. Older files and nodes may still list it.
+        // An address that is used as a key is a customer's data. Older files and nodes may still
+        // list it.
         for fields in lists(&mut seen) {
             fields.retain(|field| !has_address(&field.path));
         }

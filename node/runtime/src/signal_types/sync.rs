@@ -18,7 +18,8 @@ use tonic::{Response, Status};
 const TICK: Duration = Duration::from_secs(5);
 /// How often other nodes are asked without a reader, and newer times and examples are saved.
 const ROUND: Duration = Duration::from_secs(30);
-/// Lint runs on every edit, so it asks other nodes at most this often and does not wait long for them.
+/// Lint runs on every edit, so it asks other nodes at most this often and does not wait long for
+/// them.
 const LINT_EVERY: Duration = Duration::from_secs(2);
 const LINT_WAIT: Duration = Duration::from_millis(500);
 
@@ -29,7 +30,8 @@ pub(super) struct Peers {
     asked_at: Option<Instant>,
 }
 
-/// Asks every other node at once. The response is `None` if a node fails or takes longer than `within`.
+/// Asks every other node at once. The response is `None` if a node fails or takes longer than
+/// `within`.
 async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
     cluster: &ClusterContext,
     within: Duration,
@@ -56,7 +58,8 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
     futures::future::join_all(requests).await
 }
 
-/// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not respond.
+/// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not
+/// respond.
 pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
     let signal_types = &cluster.shards.signal_types;
     let revisions = {

@@ -10,12 +10,14 @@ use sojourn_proto::stored::catalog_change::Change;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The time between exchanges. A cluster can exceed a daily quota by what its nodes use in about twice this time.
+/// The time between exchanges. A cluster can exceed a daily quota by what its nodes use in about
+/// twice this time.
 pub const INTERVAL: Duration = Duration::from_secs(2);
 /// The time between attempts while quotas wait for the first exchange.
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 
-/// Exchanges usage once at the start, and then regularly while any workspace has a quota that needs it.
+/// Exchanges usage once at the start, and then regularly while any workspace has a quota that needs
+/// it.
 pub async fn run(cluster: Arc<ClusterContext>) {
     let mut views = cluster.catalog.watch();
     loop {

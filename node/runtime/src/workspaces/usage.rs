@@ -19,7 +19,8 @@ pub(crate) fn journeys(state: &CatalogState, workspace: &str) -> u64 {
     all.filter(|journey| journey.workspace == workspace && !journey.deleted).count() as u64
 }
 
-/// People with a grant in the workspace itself, including those who have not accepted their invitation.
+/// People with a grant in the workspace itself, including those who have not accepted their
+/// invitation.
 pub(crate) fn people(access: &AccessState, workspace: &str) -> u64 {
     let people = access.principals().filter(|one| one.account.is_none());
     people.filter(|person| person.grants.iter().any(|g| g.workspace == workspace)).count() as u64

@@ -1,7 +1,8 @@
-//! How the sample company's customers behave. This decides only which signals they send: the engine does the rest.
+//! How the sample company's customers behave. This decides only which signals they send: the engine
+//! does the rest.
 //!
-//! Each delay, plus [`RECENT`](super::story::RECENT), is shorter than the journey's timeout for that step. Otherwise the
-//! import would fire the timeout before a recent signal arrived.
+//! Each delay, plus [`RECENT`](super::story::RECENT), is shorter than the journey's timeout for
+//! that step. Otherwise the import would fire the timeout before a recent signal arrived.
 
 use super::calendar::{self, DAY, FIRST_TIMERS, HOUR, MINUTE};
 use super::people::{Person, is_german};
@@ -23,7 +24,8 @@ const CHANNELS: [(&str, f64); 6] = [
 const STREETS: [&str; 6] =
     ["Alder Close", "Canal Wharf", "Foxglove Lane", "Mill Yard", "Orchard Row", "Weavers Court"];
 
-/// Returns the stories of `count` customers who arrived before `now`. Those with imminent timers come first.
+/// Returns the stories of `count` customers who arrived before `now`. Those with imminent timers
+/// come first.
 pub(super) fn population(count: usize, now: i64) -> Vec<Story> {
     let story = |number| {
         let mut customer = Customer::new(number, now);
@@ -326,7 +328,8 @@ impl Customer {
             }
             self.wait(5 * MINUTE, within).send("loan.document.uploaded", json!({ "kind": kind }));
         }
-        // Borderline scores need an underwriter's decision, which history cannot supply: see `referred_loan`.
+        // Borderline scores need an underwriter's decision, which history cannot supply: see
+        // `referred_loan`.
         let approved = self.chance(0.8);
         let score: u32 = self.rng.random_range(if approved { 650..850 } else { 380..550 });
         self.wait_for_staff(HOUR, 2 * DAY).send("loan.credit.scored", json!({ "score": score }));

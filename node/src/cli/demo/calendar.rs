@@ -1,4 +1,5 @@
-//! When things happen at the sample company. Times are seconds since 1970, and the company keeps UTC.
+//! When things happen at the sample company. Times are seconds since 1970, and the company keeps
+//! UTC.
 
 use rand::RngExt as _;
 use rand::rngs::StdRng;
@@ -9,7 +10,8 @@ pub(super) const DAY: i64 = 24 * HOUR;
 
 /// The length of the sample's history.
 pub(super) const PAST_DAYS: i64 = 90;
-/// Seconds after the start at which the first sample timers are due. Their customers are imported by then.
+/// Seconds after the start at which the first sample timers are due. Their customers are imported
+/// by then.
 pub(super) const FIRST_TIMERS: i64 = 8;
 
 /// Relative traffic from Monday to Sunday.
@@ -75,8 +77,8 @@ pub(super) struct Webinar {
 
 /// Returns the first webinar after `at`.
 ///
-/// Webinars are on Thursdays, except around `now`: one has just ended and the next is a day away, so that the demo
-/// sends follow-ups and reminders while the user is watching.
+/// Webinars are on Thursdays, except around `now`: one has just ended and the next is a day away,
+/// so that the demo sends follow-ups and reminders while the user is watching.
 pub(super) fn next_webinar(at: i64, now: i64) -> Webinar {
     let thursday = (at / DAY..)
         .map(|day| day * DAY + 17 * HOUR)

@@ -1,4 +1,5 @@
-//! The sample company's customers. Their addresses are at domains that RFC 2606 reserves for examples.
+//! The sample company's customers. Their addresses are at domains that RFC 2606 reserves for
+//! examples.
 
 const FIRST_NAMES: &str = "Aisha Alex Amara Amelia Andre Anika Arjun Beatriz Ben Camille Carlos Chen Chloe Daniel Dara \
     David Elena Eli Emeka Emma Farah Felix Freya George Grace Hana Hassan Ines Isaac Ivy Jack Jin Jonas Julia Kai Kofi \
@@ -25,7 +26,8 @@ impl Person {
     pub fn new(number: usize) -> Person {
         let first: Vec<&str> = FIRST_NAMES.split(' ').collect();
         let last: Vec<&str> = LAST_NAMES.split(' ').collect();
-        // The lengths of the three lists are coprime, so every combination occurs once before any repeats.
+        // The lengths of the three lists are coprime, so every combination occurs once before any
+        // repeats.
         let round = number / (first.len() * last.len() * DOMAINS.len());
         let first = first[number * 17 % first.len()];
         let last = last[number * 29 % last.len()];

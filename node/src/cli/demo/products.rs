@@ -1,4 +1,5 @@
-//! The sample shop's products. Their pictures are `data:` URLs, so that the demo loads nothing from other hosts.
+//! The sample shop's products. Their pictures are `data:` URLs, so that the demo loads nothing from
+//! other hosts.
 
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Sample customers read their email. They load its tracking image and follow its links, as a mail client would.
+//! Sample customers read their email. They load its tracking image and follow its links, as a mail
+//! client would.
 
 use super::people;
 use futures::{StreamExt as _, stream};
@@ -7,7 +8,8 @@ use std::collections::HashSet;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Of 100 emails, how many are opened, how many of those are clicked, and how many end in an opt-out.
+/// Of 100 emails, how many are opened, how many of those are clicked, and how many end in an
+/// opt-out.
 const OPENED: u64 = 54;
 const CLICKED: u64 = 17;
 const UNSUBSCRIBED: u64 = 2;
@@ -18,9 +20,11 @@ const CONCURRENT_READERS: usize = 8;
 /// The most messages that the inbox lists.
 const INBOX_LIMIT: u32 = 1_000;
 
-/// Reads new mail forever. `http` is the address of the demo's own HTTP port, and the only one that is contacted.
+/// Reads new mail forever. `http` is the address of the demo's own HTTP port, and the only one that
+/// is contacted.
 pub(super) async fn run(client: &Client, http: &str) {
-    // reqwest needs a provider even for plain HTTP. With `--nodes`, no node in this process has installed one.
+    // reqwest needs a provider even for plain HTTP. With `--nodes`, no node in this process has
+    // installed one.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let browser = reqwest::Client::builder()

@@ -35,7 +35,8 @@ pub(super) fn contents(journeys: &[wire::JourneyInfo]) -> Contents {
     }
 }
 
-/// Publishes the `welcome` journey with its three customers: Ada has ordered, Bo never confirmed, and Cleo has yet to pay.
+/// Publishes the `welcome` journey with its three customers: Ada has ordered, Bo never confirmed,
+/// and Cleo has yet to pay.
 pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
     client.publish(WELCOME, "demo").await?;
     let start = calendar::now() - 2 * DAY;
@@ -62,7 +63,8 @@ pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
     send_all(client, signals.into()).await
 }
 
-/// Installs the sample company and sends its customers' signals up to the present. Returns the stories that continue.
+/// Installs the sample company and sends its customers' signals up to the present. Returns the
+/// stories that continue.
 pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Story>, Error> {
     workspace::install(client).await?;
     let now = calendar::now();
@@ -77,7 +79,8 @@ pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Sto
     Ok(stories)
 }
 
-/// Suppresses the addresses of the first `customers` sample customers, so that a real relay never gets their email.
+/// Suppresses the addresses of the first `customers` sample customers, so that a real relay never
+/// gets their email.
 pub(super) async fn suppress(client: &Client, customers: usize) -> Result<(), Error> {
     for first in (0..customers).step_by(SUPPRESSION_BATCH) {
         let batch = first..customers.min(first + SUPPRESSION_BATCH);

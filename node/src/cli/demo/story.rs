@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use sojourn_sdk::{History, Signal};
 use std::collections::VecDeque;
 
-/// Imported history causes no actions. Signals up to this old are sent as live signals instead, so that the demo
-/// starts with emails in the inbox and open tasks.
+/// Imported history causes no actions. Signals up to this old are sent as live signals instead, so
+/// that the demo starts with emails in the inbox and open tasks.
 pub(super) const RECENT: i64 = 3 * DAY;
 
 pub(super) struct Step {
@@ -35,7 +35,8 @@ impl Story {
         Story { person, steps: steps.into(), imminent, sent: 0 }
     }
 
-    /// Removes the steps up to `now` and returns their signals: history first, then the recent ones.
+    /// Removes the steps up to `now` and returns their signals: history first, then the recent
+    /// ones.
     pub fn take_past(&mut self, now: i64) -> Vec<Signal> {
         let count = self.steps.partition_point(|step| step.at <= now);
         let past: Vec<Step> = self.steps.drain(..count).collect();
@@ -52,7 +53,8 @@ impl Story {
         signals.collect()
     }
 
-    /// Removes the next step and returns it as a signal that happens now. The story ends at an appointment.
+    /// Removes the next step and returns it as a signal that happens now. The story ends at an
+    /// appointment.
     pub fn take_next(&mut self) -> Option<Signal> {
         let step = self.steps.pop_front().filter(|step| !step.scheduled)?;
         Some(self.signal(&step))

@@ -8,8 +8,8 @@ use sojourn_sdk::Client;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pause between signals starts short, so that there is something to watch. It grows by a second each minute, so
-/// that a demo that is left running does not dwarf its own history.
+/// The pause between signals starts short, so that there is something to watch. It grows by a
+/// second each minute, so that a demo that is left running does not dwarf its own history.
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
 /// The share of signals that come from new customers.
@@ -30,7 +30,8 @@ pub(super) async fn run(client: &Client, mut stories: Vec<Story>, mut next_numbe
         let Some(signal) = story.take_next() else {
             continue;
         };
-        // The user may be stopping nodes to see what happens. A customer whose signal is lost drops out.
+        // The user may be stopping nodes to see what happens. A customer whose signal is lost drops
+        // out.
         if client.send(signal).await.is_ok() {
             stories.push(story);
         }

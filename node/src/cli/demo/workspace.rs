@@ -1,4 +1,5 @@
-//! The sample company's definitions: the files in `workspace/`, and five of the examples with their templates.
+//! The sample company's definitions: the files in `workspace/`, and five of the examples with their
+//! templates.
 
 use sojourn_sdk::{Client, Error};
 
@@ -71,7 +72,8 @@ const EXAMPLES: &[(&str, &str)] = examples! {
     "onboarding": ["onboarding_welcome", "onboarding_setup"],
 };
 
-/// Journeys and their topics. The example files have none, so that they can be published in any workspace.
+/// Journeys and their topics. The example files have none, so that they can be published in any
+/// workspace.
 const TOPICS: [(&str, &str); 2] = [("abandoned_cart", "offers"), ("webinar", "webinars")];
 
 /// Saves every definition.

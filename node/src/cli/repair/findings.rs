@@ -40,7 +40,8 @@ pub(super) struct Findings {
 pub(super) struct Log {
     pub files: usize,
     pub good_bytes: u64,
-    /// Incomplete last records, which the next start truncates. A crash and disk damage look the same here.
+    /// Incomplete last records, which the next start truncates. A crash and disk damage look the
+    /// same here.
     pub torn: Vec<Torn>,
     pub damage: Option<LogDamage>,
 }

@@ -1,4 +1,5 @@
-//! Simulated processes: the node's own founder, introductions and search, on a simulated network and disk.
+//! Simulated processes: the node's own founder, introductions and search, on a simulated network
+//! and disk.
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -69,7 +70,8 @@ impl Net {
         listener.filter(|found| !matches!(found, Listener::Member(process, _) if !process.runs()))
     }
 
-    /// Starts a process on an empty folder, and asks it to create a cluster within the given number of milliseconds.
+    /// Starts a process on an empty folder, and asks it to create a cluster within the given number
+    /// of milliseconds.
     pub async fn found(
         self: &Arc<Net>,
         address: &str,

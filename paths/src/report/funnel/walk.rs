@@ -38,8 +38,8 @@ pub(crate) struct Walker {
     places: Vec<usize>,
     /// For each step reached, the latest attempt that reached it.
     attempts: Vec<Attempt>,
-    /// For each step, the matching events from which the case's deepest step can still be reached. Used only with step
-    /// windows.
+    /// For each step, the matching events from which the case's deepest step can still be reached.
+    /// Used only with step windows.
     viable: Vec<Vec<usize>>,
 }
 
@@ -114,7 +114,8 @@ impl Walker {
         if step == 0 { self.starts[at] } else { self.steps[step].contains(case, at) }
     }
 
-    /// The positions of the events that match the steps, as far as the case got from the entries that `counts` accepts.
+    /// The positions of the events that match the steps, as far as the case got from the entries
+    /// that `counts` accepts.
     pub fn walk(&mut self, case: &Case<'_>, counts: impl Fn(usize) -> bool) -> &[usize] {
         self.best.clear();
         self.starts.clear();
@@ -165,13 +166,15 @@ impl Walker {
         end(attempt.start, self.window).min(end(attempt.last, step_window))
     }
 
-    /// Takes the earliest match of each step. With a window, it tries every start and keeps the first of the deepest.
+    /// Takes the earliest match of each step. With a window, it tries every start and keeps the
+    /// first of the deepest.
     fn earliest(&mut self, case: &Case<'_>) {
         let steps = &self.steps;
         let places = &mut self.places;
         let matches = |step: usize, at: usize| steps[step].contains(case, at);
         let length = case.activities.len();
-        // A later start matches each step no earlier than the previous start did, so no event is examined twice.
+        // A later start matches each step no earlier than the previous start did, so no event is
+        // examined twice.
         places.fill(0);
         for first in (0..length).filter(|at| self.starts[*at]) {
             places[0] = first;
@@ -224,8 +227,8 @@ impl Walker {
         }
     }
 
-    /// Finds the earliest attempt that reaches the depth found by [`Self::latest`]. Successful and failed cases are then
-    /// both grouped by their earliest qualifying events.
+    /// Finds the earliest attempt that reaches the depth found by [`Self::latest`]. Successful and
+    /// failed cases are then both grouped by their earliest qualifying events.
     fn earliest_within_steps(&mut self, case: &Case<'_>) {
         let depth = self.attempts.len();
         let next = |events: &[usize], at: usize| {
@@ -262,7 +265,8 @@ impl Walker {
         }
     }
 
-    /// The positions, starting at this one, of the events that are not merged into the previous one.
+    /// The positions, starting at this one, of the events that are not merged into the previous
+    /// one.
     fn moves(&self, case: &Case<'_>, from: usize) -> impl DoubleEndedIterator<Item = usize> {
         (from..case.times.len()).filter(move |at| !self.is_merged(case, *at))
     }
@@ -271,7 +275,8 @@ impl Walker {
         self.merges_repeats && at > 0 && case.activities[at - 1] == case.activities[at]
     }
 
-    /// The consecutive events, starting at this position, that match the steps. Any of several merged events may match.
+    /// The consecutive events, starting at this position, that match the steps. Any of several
+    /// merged events may match.
     fn run(&self, case: &Case<'_>, from: usize) -> impl Iterator<Item = usize> {
         self.moves(case, from).zip(0..self.steps.len()).map_while(move |(first, step)| {
             let events = first..case.times.len();

@@ -53,7 +53,8 @@ pub struct TotalAmounts {
     pub amounts: Amounts,
     pub min: Option<f64>,
     pub max: Option<f64>,
-    /// The number of cases whose value is not a number, or of events if amounts are summed per event.
+    /// The number of cases whose value is not a number, or of events if amounts are summed per
+    /// event.
     pub not_numeric: u64,
 }
 
@@ -133,7 +134,8 @@ pub struct PivotCell {
     /// How many of `ended` are still open. Omitted if the query doesn't say when paths end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_progress: Option<u64>,
-    /// How many of `ended` have dropped off. Omitted if the query has neither goals nor ends, when all have.
+    /// How many of `ended` have dropped off. Omitted if the query has neither goals nor ends, when
+    /// all have.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dropped: Option<u64>,
     /// How many of `cases` a merge ended, if any. `conversion` leaves them out.
@@ -173,7 +175,8 @@ pub struct Funnel {
     pub time_to_convert: Option<TimeToConvert>,
 }
 
-/// The seconds from a funnel's first step to its last. The percentiles are null if no case got that far.
+/// The seconds from a funnel's first step to its last. The percentiles are null if no case got that
+/// far.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TimeToConvert {
@@ -230,7 +233,8 @@ pub struct FunnelGroup {
     pub periods: Option<Vec<FunnelGroup>>,
 }
 
-/// The cases that started in one period. Only the `active_in_` and `converted_in_` keys for the query's unit are present.
+/// The cases that started in one period. Only the `active_in_` and `converted_in_` keys for the
+/// query's unit are present.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Cohort {
@@ -259,7 +263,8 @@ pub struct Cohort {
     pub converted_in_quarter: Option<Vec<u64>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub converted_in_year: Option<Vec<u64>>,
-    /// The start of each period, and the end of the last. Present if the query has `cohorts` or `as_of`.
+    /// The start of each period, and the end of the last. Present if the query has `cohorts` or
+    /// `as_of`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bounds: Option<Vec<Option<String>>>,
     /// The number of periods that are over. Present with `bounds`.
@@ -283,7 +288,8 @@ impl Cohort {
         units.into_iter().find_map(Option::as_deref)
     }
 
-    /// The cases that converted in each period, whatever the unit, or `None` if the query has no goals.
+    /// The cases that converted in each period, whatever the unit, or `None` if the query has no
+    /// goals.
     pub fn converted_in(&self) -> Option<&[u64]> {
         let units = [
             &self.converted_in_day,
@@ -317,7 +323,8 @@ pub struct RetentionPeriod {
     pub converted: Option<u64>,
     /// `active` as a share of `size`.
     pub rate: f64,
-    /// False if the period is over for no cohort. The counts are then those of the cohort for which it is in progress.
+    /// False if the period is over for no cohort. The counts are then those of the cohort for which
+    /// it is in progress.
     pub complete: bool,
     /// The counted cases started before this time.
     pub started_before: Option<String>,
@@ -330,7 +337,8 @@ pub struct Incomplete {
     pub as_of: Option<String>,
     /// The number of complete periods of each unfinished cohort.
     pub cohorts: BTreeMap<String, u64>,
-    /// For each step, the cases that are still within the window. Omitted unless the funnel has one.
+    /// For each step, the cases that are still within the window. Omitted unless the funnel has
+    /// one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub funnel: Option<Vec<u64>>,
 }
@@ -377,7 +385,8 @@ pub struct Attribution {
     pub channels: Vec<String>,
     pub models: Credits,
     pub markov: Markov,
-    /// With `count_cases`, the cases by channel for `first_touch` and `last_touch`, and `all` and `unattributed` under `total`.
+    /// With `count_cases`, the cases by channel for `first_touch` and `last_touch`, and `all` and
+    /// `unattributed` under `total`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cases: Option<BTreeMap<String, BTreeMap<String, u64>>>,
     /// The conversions without a channel. Omitted for a table of paths.

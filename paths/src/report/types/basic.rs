@@ -103,7 +103,8 @@ pub struct AnchoredFlows {
     pub links: Vec<Link>,
 }
 
-/// The paths that have not ended. Each list has their part of the links to `__END__` in the report of the same name.
+/// The paths that have not ended. Each list has their part of the links to `__END__` in the report
+/// of the same name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct InProgress {
@@ -129,7 +130,8 @@ pub struct Dropoff {
     /// The cases that end here without reaching a goal. Omitted if the query has no goals.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost: Option<u64>,
-    /// How many of `ends` are still open. Omitted, like `dropped`, if the query doesn't say when paths end.
+    /// How many of `ends` are still open. Omitted, like `dropped`, if the query doesn't say when
+    /// paths end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_progress: Option<u64>,
     /// The cases that ended here for good, without reaching a goal.
@@ -202,7 +204,8 @@ pub struct Sessions {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TimedActivity(pub Option<String>, pub String);
 
-/// The durations of activities and of the waits between them. The key of a pair is its two names, joined by U+001F.
+/// The durations of activities and of the waits between them. The key of a pair is its two names,
+/// joined by U+001F.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Intervals {

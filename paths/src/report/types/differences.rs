@@ -74,7 +74,8 @@ pub struct StepDifference {
     pub wait_differs: bool,
 }
 
-/// The period from `since` to `until`, compared with the one from `before` to `since`. Older servers omit the optional keys.
+/// The period from `since` to `until`, compared with the one from `before` to `since`. Older
+/// servers omit the optional keys.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Drift {

@@ -135,7 +135,8 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
         let is_goal = |activity: &&u32| goals.as_ref().is_some_and(|g| g.contains(**activity));
         let conversions = case.activities.iter().filter(is_goal).take(2).count();
         repeats += u64::from(conversions > 1);
-        // A variable keeps its value from one of a customer's paths to the next, so a sum can count one order twice.
+        // A variable keeps its value from one of a customer's paths to the next, so a sum can count
+        // one order twice.
         let amount = amount.number();
         let (path, earlier) = std::mem::replace(&mut previous, (case.path, amount));
         // If a filter has removed the previous path, its value is unknown.
@@ -186,7 +187,8 @@ fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportEr
     Ok(found)
 }
 
-/// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case that added one.
+/// Warns about amounts that are not in the query's `currency`. `find` lists the events of a case
+/// that added one.
 fn other_currencies(
     scope: Scope<'_>,
     find: impl Fn(&Case<'_>, &mut Vec<usize>),

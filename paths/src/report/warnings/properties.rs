@@ -1,4 +1,5 @@
-//! Warns about properties that a query uses but that the log, or the events that it counts, don't have.
+//! Warns about properties that a query uses but that the log, or the events that it counts, don't
+//! have.
 
 use super::Warning;
 use crate::filter::Filter;

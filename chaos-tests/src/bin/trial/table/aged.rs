@@ -1,4 +1,5 @@
-//! The demo's workspace after half a year: its first pages after a restart, and the rate of signals that it sustains.
+//! The demo's workspace after half a year: its first pages after a restart, and the rate of signals
+//! that it sustains.
 
 mod company;
 mod pages;
@@ -89,7 +90,8 @@ async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<
     Ok(())
 }
 
-/// Streams signals as fast as the server accepts them. Returns the number of receipts in each second.
+/// Streams signals as fast as the server accepts them. Returns the number of receipts in each
+/// second.
 async fn send(server: &Server, signals: impl Iterator<Item = Result<Signal>>) -> Result<Vec<f64>> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let mut signals = signals.fuse();

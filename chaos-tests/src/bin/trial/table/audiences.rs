@@ -1,5 +1,5 @@
-//! Measures the cost of audiences in a large workspace: CPU per signal, memory, previews, computing the members, and the delay
-//! before joining an audience starts a journey.
+//! Measures the cost of audiences in a large workspace: CPU per signal, memory, previews, computing
+//! the members, and the delay before joining an audience starts a journey.
 
 use super::resources::resident;
 use super::{Args, Page, Target, median};
@@ -107,7 +107,8 @@ async fn until_members(client: &Client, name: &str, members: u64) -> Result<()> 
     .await
 }
 
-/// Arms one timer after another, and records the longest firing delay in `latest`. Returns only on an error.
+/// Arms one timer after another, and records the longest firing delay in `latest`. Returns only on
+/// an error.
 async fn watch_timers(client: Client, latest: &mut Duration) -> Result<()> {
     loop {
         let due = Instant::now() + Duration::from_secs(1);
@@ -121,7 +122,8 @@ async fn watch_timers(client: Client, latest: &mut Duration) -> Result<()> {
     }
 }
 
-/// Runs `work` while sending 200 signals per second. Adds rows for its rate and its effect on signals and timers.
+/// Runs `work` while sending 200 signals per second. Adds rows for its rate and its effect on
+/// signals and timers.
 async fn beside_signals(
     what: &str,
     changes: u64,
@@ -182,7 +184,8 @@ async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
     .await
 }
 
-/// Measures the CPU cost of signals with 100 audiences. The `--against` build's server has none, and provides the baseline.
+/// Measures the CPU cost of signals with 100 audiences. The `--against` build's server has none,
+/// and provides the baseline.
 async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()> {
     let active = ACTIVE.min(args.executions);
     for (what, attribute, target) in
@@ -220,8 +223,8 @@ async fn preview(server: &Server, page: &mut Page) -> Result<()> {
     }
 }
 
-/// Measures a tenth of the customers joining a time-based audience at the same instant. That instant is far enough ahead for the
-/// audience's initial computation to finish first.
+/// Measures a tenth of the customers joining a time-based audience at the same instant. That
+/// instant is far enough ahead for the audience's initial computation to finish first.
 async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let lead = 3 * CALM + Duration::from_micros(members * 750);
@@ -239,8 +242,8 @@ async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<
     beside_signals(&what, members, server, page, work).await
 }
 
-/// Measures how late an idle node starts a journey for a new audience member, counted from the end of the audience's `settle`
-/// period.
+/// Measures how late an idle node starts a journey for a new audience member, counted from the end
+/// of the audience's `settle` period.
 async fn notice(args: &Args, page: &mut Page) -> Result<()> {
     let server = Server::start(args.cluster.setup()).await?;
     let client = server.client()?;

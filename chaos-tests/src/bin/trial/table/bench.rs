@@ -22,7 +22,8 @@ pub(super) struct Round {
     pub p99_ms: f64,
     /// Microseconds of the first node's CPU per signal.
     pub cpu: f64,
-    /// The throughput of the reference echo server just before this round, or NaN if it was not measured.
+    /// The throughput of the reference echo server just before this round, or NaN if it was not
+    /// measured.
     pub echo: f64,
 }
 

@@ -1,5 +1,5 @@
-//! Measures email throughput, from the start of the import that triggers the emails until a local relay has received the last
-//! one.
+//! Measures email throughput, from the start of the import that triggers the emails until a local
+//! relay has received the last one.
 
 use super::bench::Subject;
 use super::imports::{People, ROWS};

@@ -1,4 +1,5 @@
-//! How the cost of a signal changes with the length of a customer's history, and the numbers of journeys and stages.
+//! How the cost of a signal changes with the length of a customer's history, and the numbers of
+//! journeys and stages.
 
 use super::bench::Subject;
 use super::rates::STREAMED;

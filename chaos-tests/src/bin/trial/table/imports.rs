@@ -37,7 +37,8 @@ pub(super) struct People {
 struct Imported {
     /// Rows per second.
     rate: f64,
-    /// Microseconds of all nodes' CPU per row, including the work that immediately follows the import.
+    /// Microseconds of all nodes' CPU per row, including the work that immediately follows the
+    /// import.
     cpu: f64,
 }
 

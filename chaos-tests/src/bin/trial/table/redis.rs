@@ -1,4 +1,5 @@
-//! An outside reference: how fast Redis stores values of the same size, when it syncs each before responding.
+//! An outside reference: how fast Redis stores values of the same size, when it syncs each before
+//! responding.
 
 use super::median;
 use anyhow::{Context, Result};

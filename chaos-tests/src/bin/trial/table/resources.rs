@@ -35,7 +35,8 @@ fn bytes(server: &Server, field: &str) -> Result<f64> {
 
 pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let count = args.executions.to_string();
-    // Create the executions on one build at a time. Each cluster then idles for the same time before its memory is read.
+    // Create the executions on one build at a time. Each cluster then idles for the same time
+    // before its memory is read.
     let turns = Mutex::new(());
     let fill = async |setup| -> Result<(Subject, f64)> {
         let turn = turns.lock().await;
@@ -50,7 +51,8 @@ pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result
     };
     let mut subjects = try_join_all(args.builds().into_iter().map(&fill)).await?;
     let bytes: Vec<f64> = subjects.iter().map(|(_, bytes)| *bytes).collect();
-    // The restarted nodes run one at a time, so that neither competes with the other's background work.
+    // The restarted nodes run one at a time, so that neither competes with the other's background
+    // work.
     let last = nodes - 1;
     for (subject, _) in &mut subjects {
         subject.cluster.kill(last)?;

@@ -1,4 +1,5 @@
-//! Measures realistic traffic: fixed rates, passivated customers, bursts of timers and linked identifiers.
+//! Measures realistic traffic: fixed rates, passivated customers, bursts of timers and linked
+//! identifiers.
 
 use super::bench::Subject;
 use super::imports::People;
@@ -28,8 +29,8 @@ pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Resul
 }
 
 pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
-    // `bench signals` begins by starting an execution for every customer, so each measurement needs a fresh node. The rounds are
-    // longer than usual so that they include checkpoints.
+    // `bench signals` begins by starting an execution for every customer, so each measurement needs
+    // a fresh node. The rounds are longer than usual so that they include checkpoints.
     let seconds = 3 * args.seconds;
     let flags = format!("{STREAMED} --customers {}", args.executions);
     let job = async |setup| {

@@ -22,7 +22,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// How long a membership update may be overdue, in microseconds. This allows for one retry, which comes after a second.
+/// How long a membership update may be overdue, in microseconds. This allows for one retry, which
+/// comes after a second.
 const GRACE: i64 = 1_500_000;
 
 /// Reads a shard's customer records in the audience workspace, with the hashes of their keys.
@@ -111,7 +112,8 @@ impl Simulation {
         Time(bounds.end.1 - bounds.skew - GRACE)..=Time(bounds.end.1 + bounds.skew)
     }
 
-    /// Lists the unfinished work: audiences that are still being computed, overdue membership updates and merges in progress.
+    /// Lists the unfinished work: audiences that are still being computed, overdue membership
+    /// updates and merges in progress.
     pub(in crate::simulation::shards) fn unfinished_audiences(
         &self,
         catalog: &Catalog,
@@ -140,7 +142,8 @@ impl Simulation {
         left
     }
 
-    /// Returns the violations of the audience invariants. Call this only after the shards have finished their pending work.
+    /// Returns the violations of the audience invariants. Call this only after the shards have
+    /// finished their pending work.
     pub(in crate::simulation) fn judge_audiences(&mut self) -> Vec<String> {
         let Some(common) = self.common.clone().filter(|_| self.plan.audiences > 0) else {
             return Vec::new();

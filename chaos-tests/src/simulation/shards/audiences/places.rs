@@ -11,8 +11,9 @@ use std::time::Duration;
 pub struct Places(Mutex<BTreeMap<(String, String), BTreeSet<u64>>>);
 
 impl Places {
-    /// Reserves an entry if the limit allows it, and returns whether the ticket holds a reservation. Until the faults end
-    /// (`is_calm`), one call in ten fails as if its response were lost, even if the reservation was made.
+    /// Reserves an entry if the limit allows it, and returns whether the ticket holds a
+    /// reservation. Until the faults end (`is_calm`), one call in ten fails as if its response were
+    /// lost, even if the reservation was made.
     pub async fn reserve(&self, wanted: EntryReservation, is_calm: bool) -> Result<bool, String> {
         tokio::time::sleep(Duration::from_millis(Rng.draw() % 20)).await;
         let mut all = self.0.lock();

@@ -1,5 +1,5 @@
-//! Injects crashes between the steps of a claim, in which a router reserves a new identifier for a customer. The steps are so
-//! close together that random crashes would rarely fall between them.
+//! Injects crashes between the steps of a claim, in which a router reserves a new identifier for a
+//! customer. The steps are so close together that random crashes would rarely fall between them.
 
 use super::exchange::Exchange;
 use futures::future::BoxFuture;
@@ -12,7 +12,8 @@ use tokio::time::Instant;
 
 /// One in this many steps of a claim is followed by a crash.
 const CRASH_ONCE_IN: u64 = 8;
-/// The router waits this long after requesting a crash, so that the crash happens before its next request.
+/// The router waits this long after requesting a crash, so that the crash happens before its next
+/// request.
 const CRASH_DELAY: Duration = Duration::from_millis(20);
 
 /// The node to crash.
@@ -24,14 +25,16 @@ pub enum Victim {
     Owner(GroupId),
 }
 
-/// Wraps the [`Exchange`] for one router, and sometimes crashes a node while that router is claiming an identifier.
+/// Wraps the [`Exchange`] for one router, and sometimes crashes a node while that router is
+/// claiming an identifier.
 pub struct Crashing {
     pub exchange: Arc<Exchange>,
     /// The router's node.
     pub node: NodeId,
 }
 
-/// If the request was a successful step of a claim, returns the label under which a crash at this point is counted.
+/// If the request was a successful step of a claim, returns the label under which a crash at this
+/// point is counted.
 fn crash_after(input: &Input, reply: &Reply) -> Option<&'static str> {
     match (input, reply) {
         (Input::Link(step), Reply::Receipt(_)) => {

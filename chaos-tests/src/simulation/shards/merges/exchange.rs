@@ -1,5 +1,6 @@
-//! The simulated network that carries requests from routers to shards. Until the faults end, it drops requests and replies,
-//! delivers late duplicates, and misroutes some requests to nodes that may be stale owners.
+//! The simulated network that carries requests from routers to shards. Until the faults end, it
+//! drops requests and replies, delivers late duplicates, and misroutes some requests to nodes that
+//! may be stale owners.
 
 use super::claims::Victim;
 use crate::invariants::simulation::merges::Acknowledged;
@@ -26,7 +27,8 @@ const LATE_DELAY: u64 = 2_500_000;
 
 type Handler = Arc<dyn Fn(Arc<Shard>) -> BoxFuture<'static, ()> + Send + Sync>;
 
-/// Polls for one call's reply, and forwards the reply or its loss to the caller. Returns `true` while the reply is pending.
+/// Polls for one call's reply, and forwards the reply or its loss to the caller. Returns `true`
+/// while the reply is pending.
 type Caller = Box<dyn FnMut() -> bool + Send>;
 
 /// A request on its way to a shard.
@@ -54,8 +56,9 @@ pub struct Exchange {
     calm: Arc<AtomicBool>,
     /// The current simulated time, and the requests in transit.
     transit: Mutex<(u64, Vec<Request>)>,
-    /// The pending calls, which are polled in order at each step. A crashing node drops its tasks in a nondeterministic order, so
-    /// letting those tasks wake their callers directly would make runs irreproducible.
+    /// The pending calls, which are polled in order at each step. A crashing node drops its tasks
+    /// in a nondeterministic order, so letting those tasks wake their callers directly would make
+    /// runs irreproducible.
     callers: Mutex<Vec<Caller>>,
     books: Mutex<Books>,
     crashes: Mutex<Vec<(Victim, &'static str)>>,
@@ -101,7 +104,8 @@ impl Exchange {
         self.call(group, false, Instant::now() + PATIENCE, handle).await
     }
 
-    /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or delivered twice.
+    /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or
+    /// delivered twice.
     pub async fn call<T, F>(
         &self,
         group: GroupId,

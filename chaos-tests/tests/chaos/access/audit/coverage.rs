@@ -15,7 +15,8 @@ const DIRECTORY: &str = "chaos-tests/tests/chaos/access/audit";
 /// Every secret, identifier and free text in the script contains this word.
 const MARKER: &str = "confidential";
 
-/// Runs a command, or a JSON request written as `POST service/method BODY`, and returns its output or error.
+/// Runs a command, or a JSON request written as `POST service/method BODY`, and returns its output
+/// or error.
 async fn perform(server: &Server, token: &str, line: &str) -> Result<Result<String, String>> {
     if let Some((path, body)) = line.strip_prefix("POST ").and_then(|rest| rest.split_once(' ')) {
         let request = format!("POST /api/v1/{path}");

@@ -1,4 +1,5 @@
-//! A stream's cursor and order survive outages, failovers, merges and restores, and expired history is reported.
+//! A stream's cursor and order survive outages, failovers, merges and restores, and expired history
+//! is reported.
 
 use super::{ORDER, Receiver, WHOLE_ORDER, order, run, status, summaries, summary};
 use crate::support::{customer, publish, says, send, signal};
@@ -38,7 +39,8 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
     for n in 0..CUSTOMERS {
         let who = format!("c{n}");
         order(&client, &who, &["placed"]).await?;
-        // The email address already has a record, usually on another shard, when the payment links the two.
+        // The email address already has a record, usually on another shard, when the payment links
+        // the two.
         let known = by_email("user.seen", n).attributes(&serde_json::json!({ "n": n }))?;
         send(&client, known).await?;
         send(&client, by_email("order.paid", n).customer("id", who)).await?;
@@ -96,7 +98,8 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     client.cluster_begin_restored("test").await?;
     order(&client, "ann", &["shipped"]).await?;
     status(&client, "all", |info| info.delivered == 4).await?;
-    // The payment's event was in the backup, so it keeps its ID. The shipment was processed again, so its events get new IDs.
+    // The payment's event was in the backup, so it keeps its ID. The shipment was processed again,
+    // so its events get new IDs.
     let repeated = sink.all("all").split_off(4);
     ensure!(summaries(&repeated, "ann") == WHOLE_ORDER[1..]);
     ensure!(repeated[0] == original[1] && repeated[1]["id"] != original[2]["id"]);

@@ -1,4 +1,5 @@
-//! Comparisons, formulas and units. The expected numbers and records are worked out here from the raw events.
+//! Comparisons, formulas and units. The expected numbers and records are worked out here from the
+//! raw events.
 
 use super::rows;
 use crate::compatibility::upgrade::start_on_kept;
@@ -55,8 +56,8 @@ struct Sale {
 
 type Days = RangeInclusive<Date>;
 
-/// Sends sales just after and just before midnight, around 29 February and the change of the clocks on 31 March. The plan
-/// `old` ends with February 2024, and `new` starts in March.
+/// Sends sales just after and just before midnight, around 29 February and the change of the clocks
+/// on 31 March. The plan `old` ends with February 2024, and `new` starts in March.
 async fn sell(client: &Client) -> Result<Vec<Sale>> {
     let days =
         date(2023, 2, 26).series(1.day()).take(6).chain(date(2024, 1, 28).series(1.day()).take(65));
@@ -121,7 +122,8 @@ fn check(
     assert_eq!(rounded(cell.change), rounded(change), "{current:?}");
 }
 
-/// Checks a card with a row for each day. `counterpart` maps a day to the earlier day that it is compared with.
+/// Checks a card with a row for each day. `counterpart` maps a day to the earlier day that it is
+/// compared with.
 fn check_days(
     card: &CardResult,
     sales: &[Sale],
@@ -191,8 +193,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let all = &cards[5].rows.last().context("no rows")?.cells[0];
     check(all, sales, (&ever, None), |_| true);
 
-    // The first row has three days in March but four in February, and the last week has seven and four. Weeks of unequal length
-    // are not compared.
+    // The first row has three days in March but four in February, and the last week has seven and
+    // four. Weeks of unequal length are not compared.
     let is_compared: Vec<bool> =
         cards[9].rows.iter().map(|row| row.cells[0].previous.is_some()).collect();
     assert_eq!(is_compared, [false, true, true, true, false, true]);
@@ -237,7 +239,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         assert_eq!(found, customers(days, "pro", true));
     }
 
-    // A funnel's previous value links to its records too. If that value is zero, there is a difference but no percentage change.
+    // A funnel's previous value links to its records too. If that value is zero, there is a
+    // difference but no percentage change.
     let funnel = &cards[6];
     let first_step = |plan: &str| {
         let row = funnel
@@ -324,8 +327,8 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
     Ok(())
 }
 
-/// Checks that today is compared with yesterday up to the same time of day. The 26 cards also need more reports than fit in one
-/// Path Finder request.
+/// Checks that today is compared with yesterday up to the same time of day. The 26 cards also need
+/// more reports than fit in one Path Finder request.
 async fn yesterday_is_cut_at_this_time(client: &Client) -> Result<()> {
     let now = Timestamp::now();
     for minutes in [1, 2, 3, 23 * 60, 24 * 60 + 5, 25 * 60] {

@@ -1,4 +1,5 @@
-//! Cards that use the properties of events, on a shop that is small enough to work out every number by hand.
+//! Cards that use the properties of events, on a shop that is small enough to work out every number
+//! by hand.
 
 use super::rows;
 use crate::support::mailing::Shop;
@@ -12,7 +13,8 @@ use sojourn_client::wire::{
     RunDashboardResponse,
 };
 
-/// This definition uses the defaults, which merge repeated events and end a path after 30 days of inactivity.
+/// This definition uses the defaults, which merge repeated events and end a path after 30 days of
+/// inactivity.
 const PATHS: &str = "
 paths: store
 goal: paid
@@ -92,7 +94,8 @@ async fn fill(client: &Client) -> Result<()> {
     Ok(())
 }
 
-/// Runs a dashboard, and checks that drilling down into each number lists the expected number of paths.
+/// Runs a dashboard, and checks that drilling down into each number lists the expected number of
+/// paths.
 async fn run(
     client: &Client,
     text: &str,
@@ -124,7 +127,8 @@ async fn run(
     Ok(result)
 }
 
-/// The request for each list of records on a card, and the number of paths that the card expects in it.
+/// The request for each list of records on a card, and the number of paths that the card expects in
+/// it.
 fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
     let mut source = PathReportRequest::default();
     match (card.r#type.as_str(), card.title.as_str()) {
@@ -284,7 +288,8 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
     let warnings = &cards[0].warnings;
     ensure!(warnings.len() == 1 && warnings[0].contains("`email.tracking`"), "{warnings:?}");
 
-    // A `required` email between the newsletter and the purchase does not take the newsletter's credit for it.
+    // A `required` email between the newsletter and the purchase does not take the newsletter's
+    // credit for it.
     let reset = NEWS.replace("letter", "reset").replace("News", "Password, required: true");
     publish(client, &reset).await?;
     shop.start("reset.wanted", "fin").await?;

@@ -5,11 +5,12 @@ use sojourn_client::input::{
     SuppressionFile, SuppressionOptions,
 };
 
-/// The names of the people who must not be emailed, or an error that asks the user how to interpret a column.
+/// The names of the people who must not be emailed, or an error that asks the user how to interpret
+/// a column.
 type Refused = Result<String, String>;
 
-/// Builds a CSV file with rows for `a@example.org`, `b@example.org` and so on. `values` has each row's other cells, separated by
-/// `|`.
+/// Builds a CSV file with rows for `a@example.org`, `b@example.org` and so on. `values` has each
+/// row's other cells, separated by `|`.
 fn people(headings: &str, values: &str) -> String {
     let rows =
         ('a'..).zip(values.split('|')).map(|(name, cells)| format!("{name}@example.org,{cells}\n"));
@@ -32,7 +33,8 @@ fn enrolment(file: &str, answers: &[String]) -> Refused {
     Ok(names(rejected))
 }
 
-/// Reads a suppression file. Returns the address and reason of each entry, and the line and error of each rejected row.
+/// Reads a suppression file. Returns the address and reason of each entry, and the line and error
+/// of each rejected row.
 fn entries(file: &str, answers: &[String]) -> Result<Vec<(String, String)>, String> {
     let mut options = SuppressionOptions::default();
     options.consent = ConsentAnswers::parse(answers)?;

@@ -44,8 +44,8 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
         send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
     }
 
-    // Even if the sender never retries after the 503, both events must take effect. Ann's event has a phone number, but the
-    // server must still search for her email address.
+    // Even if the sender never retries after the 503, both events must take effect. Ann's event has
+    // a phone number, but the server must still search for her email address.
     let batch = json!([
         { "event": 1, "id": "ann", "why": "unsubscribed", "sms": "unsubscribed", "phone": "+15005550199" },
         { "event": 2, "id": "cy", "plan": "platinum" },
@@ -60,7 +60,8 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     })
     .await?;
 
-    // A crash loses the pending searches. The sender's retries restart the search, and one of them eventually succeeds.
+    // A crash loses the pending searches. The sender's retries restart the search, and one of them
+    // eventually succeeds.
     let batch = json!([{ "event": 3, "id": "bo", "why": "unsubscribed" }]);
     post(&url, &[], &batch).await?.with_status(503)?;
     server.crash().await?;

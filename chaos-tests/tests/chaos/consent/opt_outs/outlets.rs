@@ -16,13 +16,14 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 pub const EMAILS: [&str; 2] = ["relay", "provider"];
-/// The channels that an SMS opt-out blocks. A push message has no address, so it is checked against the customer's phone number.
+/// The channels that an SMS opt-out blocks. A push message has no address, so it is checked against
+/// the customer's phone number.
 pub const TEXTS: [&str; 4] = ["operation", "webhook", "call", "push"];
 pub const EMAIL_RECEIPT: &str = "email-receipt";
 pub const TEXT_RECEIPT: &str = "text-receipt";
 
-/// Sends a message on every channel, labelled with the channel and the signal's tag. The actions spell the address in different
-/// ways.
+/// Sends a message on every channel, labelled with the channel and the signal's tag. The actions
+/// spell the address in different ways.
 const CAMPAIGN: &str = r#"
 journey: campaign
 entry: [{ on: shop.campaign }]
@@ -105,7 +106,8 @@ pub struct Outlets {
 }
 
 fn setup() -> Setup {
-    // Links and hook signatures need the public URL before the server starts. No other test has this loopback address.
+    // Links and hook signatures need the public URL before the server starts. No other test has
+    // this loopback address.
     let mut addresses = Addresses::free();
     addresses.http.set_port(17411);
     let setup = Setup { addresses: Some(addresses), ..Setup::default() };
@@ -179,7 +181,8 @@ impl Outlets {
         .await
     }
 
-    /// Sends a signal with only the person's ID, and returns whether they get a push message. Their displayed consent must agree.
+    /// Sends a signal with only the person's ID, and returns whether they get a push message. Their
+    /// displayed consent must agree.
     pub async fn push(&self, person: Person) -> Result<bool> {
         let client = &self.shop.client;
         let name = person.name();

@@ -1,4 +1,5 @@
-//! Every spelling of a phone number finds its opt-out, and other recipients still get their messages.
+//! Every spelling of a phone number finds its opt-out, and other recipients still get their
+//! messages.
 
 use super::outlets::API;
 use crate::support::mock_api::{Bench, MockApi};

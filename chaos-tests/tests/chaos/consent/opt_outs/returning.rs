@@ -107,7 +107,8 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
     run(shop, "suppression remove ann@example.org").await?;
     ensure!(is_reached(shop, "ann", "example.com").await?);
 
-    // An SMS opt-out and the opt-out of a former address do not block Bo's email, and erasing him must not change that.
+    // An SMS opt-out and the opt-out of a former address do not block Bo's email, and erasing him
+    // must not change that.
     let addresses = json!({ "email": "old@example.org", "phone": "+447700900101" });
     shop.tell("shop.offer", "bo", addresses).await?;
     shop.settled("bo", "offer").await?;

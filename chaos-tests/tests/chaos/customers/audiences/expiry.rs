@@ -34,8 +34,8 @@ async fn until_expired(client: &Client) -> Result<()> {
     .await
 }
 
-/// Waits until the cluster has accepted the test's clock jump, then sets a 30-day retention period and waits for history to
-/// expire.
+/// Waits until the cluster has accepted the test's clock jump, then sets a 30-day retention period
+/// and waits for history to expire.
 async fn expire(client: &Client) -> Result<()> {
     until("some history is old", WHOLE, async || {
         Ok(client.preview_history_retention(30).await?.counts.and_then(|counts| counts.history))
@@ -209,7 +209,8 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
     has_members(&cli, "buyers", &["id=ann"]).await?;
     cli.ends(0, &words("customer unlink device=d --reason shared")).await?;
     has_members(&cli, "buyers", &["device=d"]).await?;
-    // A record whose history has expired still knows when each signal type occurred, and a merge carries that over.
+    // A record whose history has expired still knows when each signal type occurred, and a merge
+    // carries that over.
     send(&client, event("web.login", "cy").customer("device", "e")).await?;
     put(&server, "guests", "happened(web.signup)").await?;
     has_members(&cli, "guests", &["device=d", "id=cy"]).await
@@ -234,7 +235,8 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
         cluster.node(place).faults()?.skip(40 * DAY)?;
     }
 
-    // Each node accepts the clock jump separately, so poll the timelines instead of relying on a preview.
+    // Each node accepts the clock jump separately, so poll the timelines instead of relying on a
+    // preview.
     until("only the running execution is left", WHOLE, async || {
         let left = records(&client, &customer("ann")).await?.len()
             + records(&client, &customer("bo")).await?.len();

@@ -27,7 +27,8 @@ stages:
     )
 }
 
-/// Waits until the journey has had at least this many executions, and checks that it has had no more.
+/// Waits until the journey has had at least this many executions, and checks that it has had no
+/// more.
 async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
     let found = until("the journey has started", WHOLE, async || {
         let found = count(cli, "--journey greeting").await?.as_u64();
@@ -84,8 +85,8 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     let imported = event("shop.paid", "cem").time(days_ago(3)?);
     send(&client, imported.history(History::Last)).await?;
     send(&client, event("shop.paid", "dee").time(days_ago(2)?)).await?;
-    // Only Eve's live signal should start the journey. It comes last, so any wrong entry for the others would have happened
-    // before hers.
+    // Only Eve's live signal should start the journey. It comes last, so any wrong entry for the
+    // others would have happened before hers.
     send(&client, event("shop.paid", "eve")).await?;
     let all = ["id=ann", "id=bob", "id=cem", "id=dee", "id=eve"];
     has_members(&cli, "paying", &all).await?;
@@ -198,8 +199,8 @@ async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<(
     for n in 100..=120 {
         let known = format!("crm={n}");
         let visitor = format!("visitor={n}");
-        // The two records match the audience only when merged. The linking signal also empties the cart, so only the last
-        // customer, whose cart stays full, may join.
+        // The two records match the audience only when merged. The linking signal also empties the
+        // cart, so only the last customer, whose cart stays full, may join.
         let cart = if n == 120 { "full" } else { "empty" };
         for (who, attributes) in [
             (&known, json!({ "plan": "pro" })),

@@ -88,7 +88,8 @@ async fn a_row_counts_once_after_the_window_a_merge_and_a_restore() -> Result<()
     let backups = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &backups]).await?;
 
-    // Skip past the deduplication window and stop cleanly, so that the final checkpoint drops the old receipts.
+    // Skip past the deduplication window and stop cleanly, so that the final checkpoint drops the
+    // old receipts.
     server.faults()?.skip(Duration::from_hours(240))?;
     send(&server.client()?, signal("web.seen", &Identifier::new("device", "ann"), "1")).await?;
     server.stop().await?;
@@ -147,7 +148,8 @@ customer: { id: body.who }
 attributes: { seats: body.seats }
 "#;
 
-/// Sends the same orders through each interface. The property tests in `engine/tests/laws` cover different sequences of signals.
+/// Sends the same orders through each interface. The property tests in `engine/tests/laws` cover
+/// different sequences of signals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     let server = Server::start(Setup::default()).await?;

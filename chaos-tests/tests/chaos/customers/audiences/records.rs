@@ -34,7 +34,8 @@ async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
     says(&ann["parts"].to_string(), "250.5")?;
     says(&ann["summary"].to_string(), "Leaves at")?;
 
-    // New signals add to the running totals, and the signals that were backfilled from history are not counted twice.
+    // New signals add to the running totals, and the signals that were backfilled from history are
+    // not counted twice.
     order("bob", 0, 101.0).await?;
     has_members(&cli, "large", &["id=ann", "id=bob"]).await?;
     has_members(&cli, "spent", &["id=ann", "id=cem"]).await?;

@@ -1,4 +1,5 @@
-//! Warnings about the values and attributes in audience conditions, and upgrading to the corrected evaluation rules.
+//! Warnings about the values and attributes in audience conditions, and upgrading to the corrected
+//! evaluation rules.
 
 use super::*;
 

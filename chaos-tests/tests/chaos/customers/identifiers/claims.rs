@@ -1,5 +1,5 @@
-//! Linking identifiers that have no record yet: before and after level 9, and with audiences, imported history, an
-//! erasure and a restore.
+//! Linking identifiers that have no record yet: before and after level 9, and with audiences,
+//! imported history, an erasure and a restore.
 
 use super::{LEAD, PUT, emit, id, key_of, run, signal};
 use crate::compatibility::upgrade::start_on_kept;
@@ -27,7 +27,8 @@ const HISTORY: &str = "time,crm_id,visitor,plan\n2020-01-01T00:00:00Z,past,past,
 const COLUMNS: &str =
     "--time time --customer crm_id=crm_id --customer visitor=visitor --attributes plan";
 
-/// Checks that `visitor=NAME` belongs to `crm_id=NAME`, and that the signal which linked them started one lead.
+/// Checks that `visitor=NAME` belongs to `crm_id=NAME`, and that the signal which linked them
+/// started one lead.
 async fn is_linked(client: &Client, name: &str, stage: &str) -> Result<()> {
     let visitor = format!("visitor={name}");
     assert_eq!(key_of(client, &visitor).await?, format!("crm_id={name}"));
@@ -94,8 +95,8 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     for identifier in ["crm_id=erased", "visitor=erased"] {
         is_unknown(&client, identifier).await?;
     }
-    // An erased identifier leaves a tombstone record, so linking it needs a full merge instead of the shortcut for new
-    // identifiers.
+    // An erased identifier leaves a tombstone record, so linking it needs a full merge instead of
+    // the shortcut for new identifiers.
     emit(&client, VIEWED, "crm_id=live visitor=erased").await?;
     emit(&client, VIEWED, "crm_id=live visitor=new").await?;
     for identifier in ["visitor=erased", "visitor=new"] {

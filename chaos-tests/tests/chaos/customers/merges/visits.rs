@@ -65,7 +65,8 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     run(cli, migrate).await?;
     counts(cli, &[("--moved b:sea", 1), ("--visited c", 0)]).await?;
 
-    // An ended execution is not moved by a merge, so filters must find it in the record that was merged away.
+    // An ended execution is not moved by a merge, so filters must find it in the record that was
+    // merged away.
     tell(client, "tour.next", "t6", "visitor=t").await?;
     tell(client, "tour.next", "t7", "visitor=t").await?;
     tell(client, "web.login", "t8", "crm=u visitor=u").await?;
@@ -74,7 +75,8 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     let whole = ["--moved a:b", "--moved b:sea", "--moved sea:d"];
     counts(cli, &whole.map(|filter| (filter, 1))).await?;
 
-    // Erasing the unlinked visitor removes only the transition from a to b, which was stored in their record.
+    // Erasing the unlinked visitor removes only the transition from a to b, which was stored in
+    // their record.
     run(cli, "customer erase visitor=t --key-only --reason x --yes").await?;
     let is_gone = async || Ok((count(cli, "--visited a").await? == 0).then_some(()));
     until("the erased move is forgotten", WITHIN, is_gone).await?;

@@ -1,4 +1,5 @@
-//! Everything that reports on a broadcast agrees with the relay's own log. `SOJOURN_SEED` chooses other customers.
+//! Everything that reports on a broadcast agrees with the relay's own log. `SOJOURN_SEED` chooses
+//! other customers.
 
 mod feedback;
 mod world;
@@ -29,7 +30,8 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     let mut rng = StdRng::seed_from_u64(seed);
     let mut all = Vec::from_iter(0..MEMBERS);
     all.shuffle(&mut rng);
-    // A third of the members are merged before the review, a third while the emails are pending, and a third after they are sent.
+    // A third of the members are merged before the review, a third while the emails are pending,
+    // and a third after they are sent.
     let merged = all.clone();
     all.shuffle(&mut rng);
     let mut groups = all.chunks(2);
@@ -171,7 +173,8 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
     let world = World::start().await?;
     let cli = &world.cli;
     world.shop.client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
-    // The second email raises `email.sent`, and must not count twice in an audience that is saved later.
+    // The second email raises `email.sent`, and must not count twice in an audience that is saved
+    // later.
     for (n, keys) in [(0, ""), (1, "common_signals: true")] {
         world.add(n).await?;
         world.welcome(n).await?;

@@ -1,4 +1,5 @@
-//! Earlier broadcasts, whose executions are archived so that a customer's record keeps only a number for each.
+//! Earlier broadcasts, whose executions are archived so that a customer's record keeps only a
+//! number for each.
 
 use super::{WITHIN, addresses, link_identifiers, recipients, run, setup, shop, who};
 use crate::support::says;

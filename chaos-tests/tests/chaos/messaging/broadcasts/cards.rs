@@ -40,7 +40,8 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
         if is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
-        // The second broadcast archives the runs of the first, and the second purchase causes a merge.
+        // The second broadcast archives the runs of the first, and the second purchase causes a
+        // merge.
         for (name, buyer, amount) in
             [("first", "email=c0@example.org", 30), ("second", "crm=7 email=c0@example.org", 5)]
         {

@@ -85,7 +85,8 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
     let resend = "broadcast send again --resend-of news";
     ensure!(cli.json(&words(resend)).await?["reached"] == 7);
 
-    // Member 0 opens the email, 1 clicks, 2 is merged with 0, 3 unsubscribes from the topic, and 7 is new.
+    // Member 0 opens the email, 1 clicks, 2 is merged with 0, 3 unsubscribes from the topic, and 7
+    // is new.
     read(&shop, "news", 0, "/mail/o/").await?;
     read(&shop, "news", 1, "/mail/c/").await?;
     run(&cli, 0, "customer merge email=c0@example.org --into email=c2@example.org --reason test")
@@ -129,7 +130,8 @@ async fn a_broadcast_can_be_rescheduled_until_it_starts() -> Result<()> {
     shop.server.faults()?.skip(Duration::from_secs(7_200))?;
     says(&run(&cli, 0, "broadcast show news").await?, "scheduled")?;
 
-    // The rescheduled broadcast still uses local time, so the member in Lima is due five hours after the one in UTC.
+    // The rescheduled broadcast still uses local time, so the member in Lima is due five hours
+    // after the one in UTC.
     run(&cli, 0, &format!("{reschedule} --at {}", soon("UTC", 10_800)?)).await?;
     until_news(client, "they have entered", |_, counts| counts.entered == 2).await?;
     says(&run(&cli, 1, &format!("{reschedule} --now")).await?, "already started")?;
@@ -149,7 +151,8 @@ async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<(
     client.put_audience("audience: staff\nwhen: has(customer.desk)", None, "ann").await?;
     run(&cli, 0, &format!("{SEND} --exclude staff --at-most 4 --wait")).await?;
 
-    // Member 0 joins the staff, and member 1 is erased and returns. Another system's emails to members 2 and 4 are imported.
+    // Member 0 joins the staff, and member 1 is erased and returns. Another system's emails to
+    // members 2 and 4 are imported.
     set(client, "email=c0@example.org", json!({ "desk": 1 })).await?;
     run(&cli, 0, "customer erase email=c1@example.org --reason asked --yes").await?;
     set(client, "email=c1@example.org", json!({ "plan": "pro", "back": true })).await?;
@@ -185,7 +188,8 @@ async fn a_resend_avoids_an_address_whose_reader_has_left_the_audience() -> Resu
     }
     run(&cli, 0, &format!("{SEND} --at-most 2 --wait")).await?;
     read(&shop, "news", 0, "/mail/o/").await?;
-    // The two customers share an address, so either may have opened the email. Neither may get the resend.
+    // The two customers share an address, so either may have opened the email. Neither may get the
+    // resend.
     for twin in ["crm=1", "crm=2"] {
         set(client, twin, json!({ "plan": "free" })).await?;
         let resend = "broadcast send again --resend-of news --once-per-address";

@@ -63,7 +63,8 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     let (shop, cli) = shop(setup(), 12).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
-    // This journey ends immediately and allows re-entry, so only the batch's marker on the customer prevents a second entry.
+    // This journey ends immediately and allows re-entry, so only the batch's marker on the customer
+    // prevents a second entry.
     let once = "journey: once\nreentry: { mode: after_exit }\nentry: [{ on: a.b }]\nstages: [{ stage: done, end: done }]";
     publish(client, once).await?;
     run(&cli, 0, "audience enrol pro once --at-most 12 --again --rate 1").await?;

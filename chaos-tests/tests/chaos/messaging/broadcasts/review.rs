@@ -92,8 +92,8 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
         ];
         for n in 0..40 {
             let kind = random.random_range(0..14_usize).saturating_sub(6);
-            // Only the first four kinds of member share addresses, because the other exclusions would affect everyone at an
-            // address.
+            // Only the first four kinds of member share addresses, because the other exclusions
+            // would affect everyone at an address.
             let to = super::address(if kind < 4 { random.random_range(100..112) } else { n });
             let written = if random.random_bool(0.3) { to.to_uppercase() } else { to.clone() };
             add(&shop, n, &written, obstacles[kind]).await?;
@@ -308,8 +308,8 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
     run(&cli, 0, &format!("{SEND} --once-per-address --at-most 5")).await?;
     until_news(&shop.client, "four have entered", |_, c| c.entered == 4).await?;
     add(&shop, 12, "c0@example.org", "").await?;
-    // The merged customer keeps the address of `crm=13`. The broadcast reserved it for that record, so it must still get one
-    // email.
+    // The merged customer keeps the address of `crm=13`. The broadcast reserved it for that record,
+    // so it must still get one email.
     run(&cli, 0, "customer merge crm=14 --into crm=13 --reason test").await?;
     run(&cli, 0, "sending resume").await?;
     sent(&shop.client).await?;

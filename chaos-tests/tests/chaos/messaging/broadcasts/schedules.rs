@@ -111,7 +111,8 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
     let (mut shop, cli) = shop(setup().with_faults(), 3).await?;
-    // One broadcast has not started yet. The other has, but its members are waiting for their local time.
+    // One broadcast has not started yet. The other has, but its members are waiting for their local
+    // time.
     run(&cli, 0, SEND).await?;
     let at = format!("--at {} --at-most 3", soon("UTC", 600)?);
     run(&cli, 0, &format!("{} {at}", SEND.replace("send news", "send later"))).await?;

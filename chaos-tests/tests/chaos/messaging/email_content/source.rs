@@ -11,7 +11,8 @@ use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::Server;
 use sojourn_client::Client;
 
-/// The totals of `sent`, `opened`, `clicked` and `failed`, according to the `messages` source and to the journey's report.
+/// The totals of `sent`, `opened`, `clicked` and `failed`, according to the `messages` source and
+/// to the journey's report.
 async fn totals(client: &Client) -> Result<([u64; 4], [u64; 4])> {
     let mut found = [0; 4];
     for (total, activity) in found.iter_mut().zip(["sent", "opened", "clicked", "failed"]) {
@@ -31,7 +32,8 @@ async fn expect_totals(client: &Client, expected: [u64; 4]) -> Result<()> {
     Ok(())
 }
 
-/// Expects that version 2 is live and that four emails have been sent, of which three were opened and two clicked.
+/// Expects that version 2 is live and that four emails have been sent, of which three were opened
+/// and two clicked.
 pub(super) async fn agrees_with_the_counts(
     server: &Server,
     relay: &MailRelay,
@@ -57,7 +59,8 @@ pub(super) async fn agrees_with_the_counts(
     let bounces = email_events(client, "failed", "message", Some("bounced")).await?;
     ensure!(bounces == json!({ "thanks": 2 }), "{bounces}");
 
-    // Eve's email is sent after a migration and a merge, with a new key and a new name, and still belongs to version 2.
+    // Eve's email is sent after a migration and a merge, with a new key and a new name, and still
+    // belongs to version 2.
     client.put_template("receipt", THANKS, None, "test").await?;
     publish(client, &ORDER.replace("thanks", "receipt")).await?;
     run("execution migrate --customer id=eve --journey order --instance a --from 2 --to 3 --reason test").await?;
@@ -81,7 +84,8 @@ pub(super) async fn agrees_with_the_counts(
     for _ in 0..2 {
         http::post(&unsubscribe, &[], "List-Unsubscribe=One-Click").await?;
     }
-    // Do not compare the failures. The journey's report still includes Eve's, which another shard counted before the merge.
+    // Do not compare the failures. The journey's report still includes Eve's, which another shard
+    // counted before the merge.
     let (found, counted) = totals(client).await?;
     ensure!(found == [5, 4, 3, 2] && counted[..3] == found[..3], "{found:?} and {counted:?}");
     for (outcome, total) in [("opened", 4), ("clicked", 3), ("unsubscribed", 1), ("bounced", 0)] {
@@ -112,7 +116,8 @@ pub(super) async fn agrees_with_the_counts(
         "{value}"
     );
 
-    // An erased customer's emails disappear from the `messages` source, although the journey's counters keep them.
+    // An erased customer's emails disappear from the `messages` source, although the journey's
+    // counters keep them.
     run("customer erase id=zed --reason test").await?;
     let sent = email_events(client, "sent", "stage", None).await?;
     ensure!(sent == json!({ "placed": 4 }), "{sent}");

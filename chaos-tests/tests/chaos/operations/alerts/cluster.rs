@@ -70,8 +70,8 @@ async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Resul
     next_check(survivor, "skipped").await?;
     ensure!(survivor.client()?.alerts(true).await? == [fired]);
 
-    // One node stays down. Once it has been down for the rule's whole period, it cannot have received the missing signal, so the
-    // alert can fire.
+    // One node stays down. Once it has been down for the rule's whole period, it cannot have
+    // received the missing signal, so the alert can fire.
     cluster.again(lost[0]).await?;
     ensure!(alert(&client, 2, |_| true).await?.subject == "trial.started");
     ensure!(paged(&api, 2).await? == ["alert.fired 1", "alert.fired 2"]);

@@ -1,9 +1,11 @@
-//! Follows each page of docs/guides against a new `sojourn dev`, and checks the output that the page shows.
+//! Follows each page of docs/guides against a new `sojourn dev`, and checks the output that the
+//! page shows.
 //!
 //! - A block after a sentence that ends in "as `NAME`:" is saved as that file.
 //! - An `sh` block is run, and must succeed.
-//! - A block directly after it is its output, with stdout and stderr together. `…` stands for any text in a line or, on a line of
-//!   its own, for any number of lines. The width of spaces is ignored.
+//! - A block directly after it is its output, with stdout and stderr together. `…` stands for any
+//!   text in a line or, on a line of its own, for any number of lines. The width of spaces is
+//!   ignored.
 //!
 //! console/test/manual-pictures.ts follows the same rules to take the guides' pictures.
 

@@ -23,7 +23,8 @@ pub enum FileKind {
 }
 
 impl FileKind {
-    /// `path` is relative to the data directory. Fails for an unknown file, so that no kind is missed.
+    /// `path` is relative to the data directory. Fails for an unknown file, so that no kind is
+    /// missed.
     fn of(path: &Path) -> Result<Option<FileKind>> {
         let path = path.to_string_lossy();
         let name = path.rsplit('/').next().unwrap_or_default();

@@ -131,13 +131,15 @@ impl OneStream {
                     let turn = (number * count_of_streams + place) % self.customers.len();
                     let customer = self.customers[turn];
                     under_way.insert(sent, intended);
-                    // A failed send can be ignored, because the response stream reports the failure.
+                    // A failed send can be ignored, because the response stream reports the
+                    // failure.
                     let _ = requests.send(self.request(sent, customer));
                     sent += 1;
                     if !sent.is_multiple_of(64) {
                         continue;
                     }
-                    // A sender that is behind schedule never sleeps, so yield to let the connection make progress.
+                    // A sender that is behind schedule never sleeps, so yield to let the connection
+                    // make progress.
                     tokio::task::yield_now().await;
                 }
                 message = answers.message() => {

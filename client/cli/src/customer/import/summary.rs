@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
-/// The maximum number of rejected rows, and of warnings, to list in text output (`SHOWN`) and with `--json` (`KEPT`).
+/// The maximum number of rejected rows, and of warnings, to list in text output (`SHOWN`) and with
+/// `--json` (`KEPT`).
 const SHOWN: usize = 20;
 const KEPT: usize = 1_000;
 
@@ -26,14 +27,16 @@ pub(super) struct Summary {
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
-    /// For each journey, the number of entries that imported dates schedule, and the time of the earliest.
+    /// For each journey, the number of entries that imported dates schedule, and the time of the
+    /// earliest.
     date_entries: BTreeMap<String, (u64, i64)>,
     running_journeys: BTreeMap<String, u64>,
     /// Receives every rejected row.
     writer: Option<TableWriter<File>>,
 }
 
-/// A count of rows that were rejected or have a warning, with the first few. Each row's message is in its `error` field.
+/// A count of rows that were rejected or have a warning, with the first few. Each row's message is
+/// in its `error` field.
 #[derive(Default)]
 pub(super) struct Remarks {
     pub count: u64,

@@ -18,10 +18,12 @@ const FILE_BYTES: u64 = 64 << 20;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FileArgs {
-    /// Erase the customer in each row of this table or list; - is stdin. Running it again with the same reason is safe
+    /// Erase the customer in each row of this table or list; - is stdin. Running it again with the
+    /// same reason is safe
     #[arg(long, value_name = "FILE", conflicts_with_all = ["customer", "command_id", "now"])]
     pub file: Option<PathBuf>,
-    /// With --file: the heading of the column to read [default: the only column, or that of email addresses]
+    /// With --file: the heading of the column to read [default: the only column, or that of email
+    /// addresses]
     #[arg(long, value_name = "HEADING", conflicts_with = "customer")]
     column: Option<String>,
     /// With --file: the identifier's name, such as customer_id [default: derived from the heading]
@@ -115,7 +117,8 @@ fn read(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
     })
 }
 
-/// Erases one row's customer. Returns `Err` only for a failure that would affect the remaining rows too.
+/// Erases one row's customer. Returns `Err` only for a failure that would affect the remaining rows
+/// too.
 async fn erase_row(client: &Client, args: &EraseArgs, row: &ErasureRow) -> Result<Report, Error> {
     if row.customer.is_none() {
         return Ok(Report::local("invalid", true, row.error.clone()));

@@ -9,7 +9,8 @@ pub(super) struct ScopeArgs {
     /// Include the records that carry the identifier but may be someone else's
     #[arg(long, conflicts_with = "key_only")]
     all: bool,
-    /// Cover only the customer with this key or linked identifier, and do not search for other records
+    /// Cover only the customer with this key or linked identifier, and do not search for other
+    /// records
     #[arg(long)]
     key_only: bool,
 }

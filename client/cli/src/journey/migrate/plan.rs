@@ -21,7 +21,8 @@ pub(super) fn text(
     )];
     if plan.executions > 0 {
         sections.push(stages(plan));
-        // Show timers and effects only if every stage with executions maps to a stage of the new version.
+        // Show timers and effects only if every stage with executions maps to a stage of the new
+        // version.
         if plan.stages.iter().all(|stage| stage.problem.is_empty()) {
             sections.extend([timers(plan), effects(plan)]);
         }

@@ -1,5 +1,5 @@
-//! Protects the data in a link. A sealed token is encrypted. A signed one, as written before feature level 9, is readable
-//! base64 followed by a dot and a signature.
+//! Protects the data in a link. A sealed token is encrypted. A signed one, as written before
+//! feature level 9, is readable base64 followed by a dot and a signature.
 
 use super::LinkKind;
 use crate::catalog::hooks::keyed;
@@ -18,7 +18,8 @@ pub(super) fn sign(cluster_key: &[u8], kind: LinkKind, json: &str) -> String {
     format!("{payload}.{}", BASE64.encode(&signature[..SIGNATURE_BYTES]))
 }
 
-/// Encrypts JSON into a token. Returns `None` only if the input exceeds the cipher's limit of 256 GiB.
+/// Encrypts JSON into a token. Returns `None` only if the input exceeds the cipher's limit of 256
+/// GiB.
 pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<String> {
     let salt = &keyed(cluster_key, &["mail salt", kind.word(), json])[..SALT_BYTES];
     let mut data = json.as_bytes().to_vec();
@@ -28,7 +29,8 @@ pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<Str
     Some(BASE64.encode([salt, &data].concat()))
 }
 
-/// The JSON in a token of either form; `None` if this cluster did not create it for this kind of link.
+/// The JSON in a token of either form; `None` if this cluster did not create it for this kind of
+/// link.
 pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Vec<u8>> {
     let Some((payload, signature)) = token.split_once('.') else {
         let mut bytes = BASE64.decode(token).ok()?;
@@ -47,8 +49,8 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
     BASE64.decode(payload).ok()
 }
 
-/// Derives the encryption key for one token from its salt. The salt is a MAC of the plaintext, so each key encrypts only one
-/// plaintext and a fixed nonce is safe.
+/// Derives the encryption key for one token from its salt. The salt is a MAC of the plaintext, so
+/// each key encrypts only one plaintext and a fixed nonce is safe.
 fn cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     let key = keyed(cluster_key, &["mail key", kind.word(), &hex::encode(salt)]);
     let key = UnboundKey::new(&CHACHA20_POLY1305, &key).ok()?;

@@ -1,4 +1,5 @@
-//! Follows the relay's replies, to slow down when it throttles and to report when it fails or goes silent.
+//! Follows the relay's replies, to slow down when it throttles and to report when it fails or goes
+//! silent.
 
 use super::{Fault, Relay, SendError, Turn};
 use crate::actions::breaker::EndpointHealth;
@@ -8,7 +9,8 @@ use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A failure is no longer reported after this long, which exceeds the longest pause between two attempts.
+/// A failure is no longer reported after this long, which exceeds the longest pause between two
+/// attempts.
 const FAILURE_REPORTED: Span = Span::from_seconds(2 * 3_600);
 /// A silent or throttling relay is reported once the queue has not moved for this long.
 const STUCK: Duration = Duration::from_secs(20);
@@ -23,7 +25,8 @@ pub(super) struct Health {
     last_sent: Option<Instant>,
     /// The number of first attempts that the relay has deferred since it last accepted a message.
     deferrals: u32,
-    /// Set while the relay is failing: the time of the first failure, the time of the latest, and the latest error.
+    /// Set while the relay is failing: the time of the first failure, the time of the latest, and
+    /// the latest error.
     failing: Option<(Time, Time, String)>,
 }
 
@@ -59,7 +62,8 @@ impl Relay {
         }
     }
 
-    /// Removes the relay's quoted reply from the last error, because it may contain an erased customer's address.
+    /// Removes the relay's quoted reply from the last error, because it may contain an erased
+    /// customer's address.
     pub fn forget_quote(&self) {
         self.limiter.forget_quote();
         if let Some((_, _, error)) = &mut self.health.lock().failing {
@@ -77,7 +81,8 @@ impl Relay {
         turn.ended(EndpointHealth::Done);
     }
 
-    /// Records a failed attempt, frees its slot in the limiter, and returns the error text for the timeline.
+    /// Records a failed attempt, frees its slot in the limiter, and returns the error text for the
+    /// timeline.
     pub(in crate::actions::email) fn failed(
         &self,
         turn: Turn,
@@ -110,7 +115,8 @@ impl Relay {
                 health.failing = Some((first, now, error.text.clone()));
             }
         }
-        // Only failures that affect every message open the breaker, so a few bad messages cannot hold up the rest.
+        // Only failures that affect every message open the breaker, so a few bad messages cannot
+        // hold up the rest.
         turn.ended(match error.fault {
             Fault::Throttled | Fault::RelayDown => {
                 EndpointHealth::Failing { error: text.clone(), rest: Duration::ZERO }

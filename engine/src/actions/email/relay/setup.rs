@@ -1,4 +1,5 @@
-//! Decides which relay a node uses: the one in its configuration, or else the one that is saved in the catalog.
+//! Decides which relay a node uses: the one in its configuration, or else the one that is saved in
+//! the catalog.
 
 use super::{Destination, Relay, RelayConfig};
 use crate::access::EVERYWHERE;
@@ -17,8 +18,8 @@ pub const PASSWORD_SECRET: &str = "email_relay_password";
 pub enum Password {
     /// A password that a user has entered to test settings before saving them.
     Entered(String),
-    /// A stored password. It is read from a snapshot of the secrets, so that an old relay is never sent its replacement's
-    /// password.
+    /// A stored password. It is read from a snapshot of the secrets, so that an old relay is never
+    /// sent its replacement's password.
     Stored(SecretReader),
 }
 
@@ -31,7 +32,8 @@ impl Password {
     }
 }
 
-/// A node's real relay, and the inbox relay that sandboxes use. Both are rebuilt when the saved settings change.
+/// A node's real relay, and the inbox relay that sandboxes use. Both are rebuilt when the saved
+/// settings change.
 pub struct Relays {
     catalog: Arc<Catalog>,
     config: RelayConfig,
@@ -48,8 +50,8 @@ struct Current {
 }
 
 impl Relays {
-    /// Creates a node's relays. `fixed` is the relay or inbox from its configuration. If that is `None`, the saved relay is
-    /// used, with the limits in `config`.
+    /// Creates a node's relays. `fixed` is the relay or inbox from its configuration. If that is
+    /// `None`, the saved relay is used, with the limits in `config`.
     ///
     /// # Errors
     /// As for [`Relay::with_inbox`].

@@ -1,4 +1,5 @@
-//! Buttons: `[Label](URL){.button}`. A button is a single styled link, so it is encoded and tracked like any other.
+//! Buttons: `[Label](URL){.button}`. A button is a single styled link, so it is encoded and tracked
+//! like any other.
 
 use super::colour::Colour;
 use pulldown_cmark::{Event, Tag, TagEnd, html};
@@ -7,15 +8,18 @@ use pulldown_cmark::{Event, Tag, TagEnd, html};
 pub(super) const MARK: &str = "{.button}";
 /// Identifies a button in the generated HTML.
 pub(super) const CLASS: &str = "sojourn-button";
-/// The approximate memory that one button takes during rendering, which is charged to the message's budget.
+/// The approximate memory that one button takes during rendering, which is charged to the message's
+/// budget.
 pub(super) const BYTES: usize = 1_500;
 
-// Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button the same size.
+// Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button
+// the same size.
 const BEFORE_LABEL: &str = "<!--[if mso]><i style=\"mso-font-width:150%;mso-text-raise:24px\" hidden>&emsp;</i><![endif]--><span style=\"mso-text-raise:12px\">";
 const AFTER_LABEL: &str =
     "</span><!--[if mso]><i style=\"mso-font-width:150%\" hidden>&emsp;&#8203;</i><![endif]--></a>";
 
-/// Turns the link that `events` end with into a button. Returns false if they end with something else.
+/// Turns the link that `events` end with into a button. Returns false if they end with something
+/// else.
 pub(super) fn convert_last_link(events: &mut Vec<Event<'_>>, colour: Colour) -> bool {
     if !matches!(events.last(), Some(Event::End(TagEnd::Link))) {
         return false;

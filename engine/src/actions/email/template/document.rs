@@ -4,7 +4,8 @@ use super::language::{is_right_to_left, primary};
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{CLOSE, OPEN};
 
-/// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede its first tag.
+/// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede
+/// its first tag.
 pub(super) fn is_document(text: &str) -> bool {
     // Text and markup between Liquid tags may belong to a `capture` rather than to the message.
     let mut after_liquid = false;
@@ -35,8 +36,8 @@ pub(super) fn has_root(html: &str) -> bool {
         .any(|token| matches!(token, Token::Tag(tag) if tag.name == "html" || tag.name == "body"))
 }
 
-/// Sets `lang` and `dir` on the root element. An existing `lang` is replaced only if `is_certain` and it names another
-/// language, which can happen with a shared layout.
+/// Sets `lang` and `dir` on the root element. An existing `lang` is replaced only if `is_certain`
+/// and it names another language, which can happen with a shared layout.
 pub(super) fn set_language(document: &mut String, language: &str, is_certain: bool) {
     let mut start = 0;
     let root = html::tokens(document).find_map(|token| match token {

@@ -1,4 +1,5 @@
-//! Texts from before feature level 9 keep their meaning. The end-to-end tests cover the current formats.
+//! Texts from before feature level 9 keep their meaning. The end-to-end tests cover the current
+//! formats.
 
 use super::tests::fill_as;
 use super::*;

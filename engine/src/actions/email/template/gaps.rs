@@ -3,8 +3,8 @@
 use sojourn_journey::language::template::html::{self, Token};
 use sojourn_journey::language::template::{Budget, OverBudget};
 
-/// Joins the rows of tables and the items of lists. A Liquid tag on a line of its own leaves an empty line, which would end a
-/// table and turn a list's items into paragraphs.
+/// Joins the rows of tables and the items of lists. A Liquid tag on a line of its own leaves an
+/// empty line, which would end a table and turn a list's items into paragraphs.
 pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<String, OverBudget> {
     let mut closed = String::with_capacity(text.len());
     let mut gap = String::new();

@@ -39,14 +39,16 @@ pub(super) struct Sections<'a> {
 }
 
 impl<'a> Sections<'a> {
-    /// Splits a template at its first empty line. If the first line is `Subject:`, the header is only that line and the body
-    /// follows directly, because such templates have never needed the empty line.
+    /// Splits a template at its first empty line. If the first line is `Subject:`, the header is
+    /// only that line and the body follows directly, because such templates have never needed the
+    /// empty line.
     pub fn split(text: &'a str, syntax: Syntax) -> Result<Sections<'a>, String> {
         let mut body = text.trim_start_matches('\u{feff}').trim_start();
         let mut values = BTreeMap::new();
         loop {
             let (line, rest) = body.split_once('\n').unwrap_or((body, ""));
-            // `Language:` is a header only in Liquid texts. An older layout may start with that word as ordinary text.
+            // `Language:` is a header only in Liquid texts. An older layout may start with that
+            // word as ordinary text.
             let is_known = |key| key != Key::Language || syntax == Syntax::Liquid;
             let Some((key, value)) = header_line(line).filter(|(key, _)| is_known(*key)) else {
                 if values.is_empty() || line.trim().is_empty() {
@@ -102,8 +104,9 @@ impl<'a> Sections<'a> {
             .map_err(|why| SyntaxError::new(Part::Colour, why))
     }
 
-    /// Parses the body as a template, with `names` as extra variables. For errors, `part_of` maps a line number to the part
-    /// that contains it, such as the footer, and to that part's name in the message.
+    /// Parses the body as a template, with `names` as extra variables. For errors, `part_of` maps a
+    /// line number to the part that contains it, such as the footer, and to that part's name in the
+    /// message.
     pub fn parse_body(
         &self,
         names: &[&str],

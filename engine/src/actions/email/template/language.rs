@@ -13,8 +13,8 @@ pub fn split_name(name: &str) -> (&str, Option<&str>) {
     split.map_or((name, None), |(default, tag)| (default, Some(tag)))
 }
 
-/// Normalises the language tag in a template's name, so that `welcome.pt_br` becomes `welcome.pt-BR`. A name without a valid
-/// tag is unchanged.
+/// Normalises the language tag in a template's name, so that `welcome.pt_br` becomes
+/// `welcome.pt-BR`. A name without a valid tag is unchanged.
 pub fn stored_name(name: &str) -> String {
     let (default, tag) = split_name(name);
     match tag.map(language_tag) {
@@ -23,7 +23,8 @@ pub fn stored_name(name: &str) -> String {
     }
 }
 
-/// Parses a tag that an author wrote. Only its letter case and separators may differ from the result.
+/// Parses a tag that an author wrote. Only its letter case and separators may differ from the
+/// result.
 ///
 /// # Errors
 /// The text is not a language tag.
@@ -59,7 +60,8 @@ fn script(tag: &str) -> Option<&str> {
     tag.split('-').nth(1).filter(|part| part.len() == 4).or_else(|| Some(chinese_script(tag)?[0]))
 }
 
-/// Whether two tags are variants of one language, such as `fr-FR` and `fr-BE`. Tags with different scripts are not.
+/// Whether two tags are variants of one language, such as `fr-FR` and `fr-BE`. Tags with different
+/// scripts are not.
 pub(super) fn are_siblings(a: &str, b: &str) -> bool {
     primary(a) == primary(b) && script(a).zip(script(b)).is_none_or(|(a, b)| a == b)
 }

@@ -16,7 +16,8 @@ const CONTENT: &str = "\u{FDD2}";
 const FONT: &str = "font-family:Arial,Helvetica,sans-serif";
 const TABLE: &str = "table role=\"presentation\" cellpadding=\"0\" cellspacing=\"0\" border=\"0\"";
 
-/// A parsed layout: a text without a subject, with `{{ content }}` between its header and its footer.
+/// A parsed layout: a text without a subject, with `{{ content }}` between its header and its
+/// footer.
 #[derive(Debug)]
 pub struct Layout {
     pub(super) addresses: Addresses,
@@ -29,7 +30,8 @@ pub struct Layout {
 enum Body {
     /// The header and footer of a layout from before feature level 9.
     Halves([Template; 2]),
-    /// One Liquid template for the whole layout, so that a tag such as `{% if %}` can enclose `{{ content }}`.
+    /// One Liquid template for the whole layout, so that a tag such as `{% if %}` can enclose
+    /// `{{ content }}`.
     Whole(Template),
 }
 
@@ -165,7 +167,8 @@ pub(super) struct Style {
 }
 
 impl Style {
-    /// Wraps right-to-left content in a `<div dir="rtl">`, because webmail clients strip the root element along with its `dir`.
+    /// Wraps right-to-left content in a `<div dir="rtl">`, because webmail clients strip the root
+    /// element along with its `dir`.
     fn directed(self, content: &str) -> String {
         if self.right_to_left {
             format!("<div dir=\"rtl\">\n{content}</div>\n")
@@ -181,8 +184,9 @@ pub(super) fn bare(content: &str, style: Style) -> String {
     format!("<!DOCTYPE html>\n<html><body>\n{content}</body></html>\n")
 }
 
-/// A centred column of at most 600 pixels. Some clients drop the style sheet, so everything essential is inline, and
-/// Outlook for Windows, which ignores `max-width`, gets a table of fixed width.
+/// A centred column of at most 600 pixels. Some clients drop the style sheet, so everything
+/// essential is inline, and Outlook for Windows, which ignores `max-width`, gets a table of fixed
+/// width.
 fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
     let colour = style.colour;
     let (direction, start, cell_padding) = if style.right_to_left {
@@ -245,8 +249,8 @@ img {{ max-width: 100%; height: auto; border: 0 }}
     )
 }
 
-/// Adds the preview text that mail clients show after the subject. Invisible padding stops them from filling the rest of the
-/// preview with the start of the body.
+/// Adds the preview text that mail clients show after the subject. Invisible padding stops them
+/// from filling the rest of the preview with the start of the body.
 pub(super) fn add_preheader(document: &mut String, preheader: &str) {
     let mut position = 0;
     let mut body_start = None;

@@ -21,7 +21,8 @@ use std::sync::{Arc, OnceLock, Weak};
 pub struct Cache(Arc<Mutex<BTreeMap<(String, String), Entry>>>);
 
 struct Entry {
-    /// The revision that was parsed. Once the catalog drops that revision, this entry can be evicted.
+    /// The revision that was parsed. Once the catalog drops that revision, this entry can be
+    /// evicted.
     saved: Weak<CatalogDraft>,
     parsed: Arc<OnceLock<Result<Source, String>>>,
 }
@@ -71,8 +72,8 @@ impl Library {
         self.texts.get(&self.workspace, &stored_name(name))
     }
 
-    /// The template's variant for `language`, or else its default. A name that already includes a language, such as
-    /// `welcome.de`, always selects that variant.
+    /// The template's variant for `language`, or else its default. A name that already includes a
+    /// language, such as `welcome.de`, always selects that variant.
     pub fn choose(&self, name: &str, language: Option<&str>) -> Option<&Arc<CatalogDraft>> {
         let variant = language
             .into_iter()
@@ -86,7 +87,8 @@ impl Library {
         self.closest(name, to.language.as_deref(), to)
     }
 
-    /// Like [`Self::choose`], but prefers a variant for another region of the same language to a default in a different language.
+    /// Like [`Self::choose`], but prefers a variant for another region of the same language to a
+    /// default in a different language.
     fn closest(
         &self,
         name: &str,
@@ -124,8 +126,9 @@ impl Library {
             .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
     }
 
-    /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a saved revision keeps that
-    /// revision's syntax, so saving or restoring it does not change its meaning.
+    /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a
+    /// saved revision keeps that revision's syntax, so saving or restoring it does not change its
+    /// meaning.
     pub fn syntax_for(&self, name: &str, text: &str) -> Syntax {
         let same = self
             .get(name)
@@ -176,8 +179,8 @@ impl Library {
     ) -> Result<Content, String> {
         let language = self.language(name, template, to);
         let wanted = match &language {
-            // Choose the layout by the reader's regional tag if the language matches: a reader in Switzerland gets
-            // `brand.de-CH` around `welcome.de`.
+            // Choose the layout by the reader's regional tag if the language matches: a reader in
+            // Switzerland gets `brand.de-CH` around `welcome.de`.
             Language::Declared(own) => to
                 .language
                 .as_deref()
@@ -186,8 +189,8 @@ impl Library {
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
         };
         let layout = template.layout.as_ref().map(|layout| {
-            // Consider layouts for other regions only if the template is a language variant. A default template is assumed to
-            // be in the same language as the default layout.
+            // Consider layouts for other regions only if the template is a language variant. A
+            // default template is assumed to be in the same language as the default layout.
             let closest = split_name(name).1.and_then(|_| self.closest(layout, wanted, to));
             self.layout(closest.map_or(layout, |saved| &saved.journey), wanted)
         });
@@ -207,14 +210,16 @@ impl Library {
         self.assumed_language(name, to).map_or(Language::Unknown, Language::Assumed)
     }
 
-    /// The assumed language of a default template: the sender's language, unless the template has a separate variant for it.
+    /// The assumed language of a default template: the sender's language, unless the template has a
+    /// separate variant for it.
     fn assumed_language(&self, name: &str, to: &Recipient<'_>) -> Option<String> {
         let is_default =
             |tag: &String| self.choose(name, Some(tag)).is_none_or(|saved| saved.journey == name);
         to.sender_language().filter(is_default)
     }
 
-    /// Whether any language variant of a template would be sent without an unsubscribe link in either its body or its layout.
+    /// Whether any language variant of a template would be sent without an unsubscribe link in
+    /// either its body or its layout.
     pub fn lacks_unsubscribe_link(&self, name: &str) -> bool {
         let lacks = |saved: &Arc<CatalogDraft>| {
             self.parsed(saved).is_ok_and(|source| !has_unsubscribe_link(&source.unfilled_html()))
@@ -230,8 +235,8 @@ impl Library {
         })
     }
 
-    /// The branding of a template and its layout. If the template does not exist and the workspace has exactly one layout, that
-    /// layout is used.
+    /// The branding of a template and its layout. If the template does not exist and the workspace
+    /// has exactly one layout, that layout is used.
     pub fn brand(&self, name: &str, language: Option<&str>) -> Brand {
         let template = match self.choose(name, language).map(|saved| self.parsed(saved)) {
             Some(Ok(Source::Template(template))) => Some(template),

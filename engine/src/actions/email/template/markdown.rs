@@ -1,5 +1,5 @@
-//! Converts a template's Markdown to HTML. The parser sees a marker in place of each value, and the values are inserted
-//! afterwards, so customer data is never parsed as Markdown.
+//! Converts a template's Markdown to HTML. The parser sees a marker in place of each value, and the
+//! values are inserted afterwards, so customer data is never parsed as Markdown.
 
 use super::colour::Colour;
 use super::markdown_cost::parse;
@@ -13,7 +13,8 @@ use sojourn_journey::language::template::{
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// HTML elements whose content authors usually indent. Inside them, indentation does not start a Markdown code block.
+/// HTML elements whose content authors usually indent. Inside them, indentation does not start a
+/// Markdown code block.
 const CONTAINERS: [&str; 8] = ["table", "div", "center", "section", "article", "ul", "ol", "body"];
 
 /// How the body of a template or layout is read.
@@ -90,7 +91,8 @@ impl Format {
                 events.push(event);
                 continue;
             }
-            // The event that ends this loop is the code block's end tag, which is deliberately dropped too.
+            // The event that ends this loop is the code block's end tag, which is deliberately
+            // dropped too.
             while let Some(Event::Text(code)) = parser.next() {
                 let flush: String =
                     code.lines().flat_map(|line| [line.trim_start(), "\n"]).collect();
@@ -136,10 +138,11 @@ fn containers_opened(event: &Event<'_>) -> isize {
     changes.sum()
 }
 
-/// Renders Markdown events as HTML, with buttons and autolinks. Unlike CommonMark, this keeps every line break, as people
-/// expect in an email.
+/// Renders Markdown events as HTML, with buttons and autolinks. Unlike CommonMark, this keeps every
+/// line break, as people expect in an email.
 fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<String, OverBudget> {
-    // Collect autolinks from the source text, so that brackets which the author escaped are excluded.
+    // Collect autolinks from the source text, so that brackets which the author escaped are
+    // excluded.
     let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
     let mut events = Vec::with_capacity(parsed.len());
     // The number of open elements that cannot contain a link.
@@ -173,8 +176,8 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
     Ok(body)
 }
 
-/// Finds possible autolinks such as `<{{ vars.url }}>`: words in angle brackets that contain a value's marker. Yields the
-/// offset of each `<` and the word.
+/// Finds possible autolinks such as `<{{ vars.url }}>`: words in angle brackets that contain a
+/// value's marker. Yields the offset of each `<` and the word.
 fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text.match_indices('<').filter_map(|(start, _)| {
         let rest = &text[start + 1..];
@@ -184,8 +187,9 @@ fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// Appends `text` to `events`, turning each `<{{ vars.url }}>` into a link. The parser cannot do this itself: it recognises an
-/// autolink by its scheme, and sees only a marker in place of the URL.
+/// Appends `text` to `events`, turning each `<{{ vars.url }}>` into a link. The parser cannot do
+/// this itself: it recognises an autolink by its scheme, and sees only a marker in place of the
+/// URL.
 fn push_autolinks(
     marked: &Marked,
     autolinks: &BTreeSet<&str>,

@@ -1,5 +1,5 @@
-//! Parses Markdown within a message's rendering budget. The parser builds its whole tree before it returns an event, so the
-//! tree's cost is estimated from the text and charged before parsing.
+//! Parses Markdown within a message's rendering budget. The parser builds its whole tree before it
+//! returns an event, so the tree's cost is estimated from the text and charged before parsing.
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TextMergeStream};
 use sojourn_journey::language::template::{Budget, OverBudget};
@@ -15,7 +15,8 @@ const LEVEL_BYTES: usize = 4;
 pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
     pay_for_tree(text, budget)?;
     let events = TextMergeStream::new(Parser::new_ext(text, OPTIONS)).map(|event| {
-        // Charge for every link's URL and title, because each reference-style link copies them from its definition.
+        // Charge for every link's URL and title, because each reference-style link copies them from
+        // its definition.
         if let Event::Start(
             Tag::Link { dest_url, title, .. } | Tag::Image { dest_url, title, .. },
         ) = &event
@@ -28,7 +29,8 @@ pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>
 }
 
 fn pay_for_tree(text: &str, budget: &Budget) -> Result<(), OverBudget> {
-    // Upper bounds for the open table's width, to which the parser pads every row, and for the depth of lists.
+    // Upper bounds for the open table's width, to which the parser pads every row, and for the
+    // depth of lists.
     let mut columns = 0;
     let mut depth = 0;
     for line in text.lines().flat_map(|line| line.split('\r')) {

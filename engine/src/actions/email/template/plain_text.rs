@@ -1,4 +1,5 @@
-//! The text part of a message, generated from its HTML: the same words, lines and links, without markup.
+//! The text part of a message, generated from its HTML: the same words, lines and links, without
+//! markup.
 
 use super::button;
 use crate::actions::email::entities::decode;
@@ -20,9 +21,11 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
     let mut writer = Writer { budget: budget.clone(), ..Writer::default() };
     for token in html::tokens(html) {
         match token {
-            // Skip Outlook-only markup up to `[endif]`, because it duplicates the content for other clients.
+            // Skip Outlook-only markup up to `[endif]`, because it duplicates the content for other
+            // clients.
             Token::Comment(comment) if comment.contains("[endif]") => writer.outlook_only = false,
-            // These forms close a conditional comment early, so clients other than Outlook do show what follows.
+            // These forms close a conditional comment early, so clients other than Outlook do show
+            // what follows.
             Token::Comment("<!-->" | "<!-- -->" | "<!---->") => writer.outlook_only = false,
             Token::Comment(comment) => {
                 writer.outlook_only |= comment.starts_with("<!--[if") && !comment.contains("[if !");
@@ -39,7 +42,8 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
     Ok(text)
 }
 
-/// Whether `c` is a blank or invisible character of the kind that emails use to fill empty cells and pad preheaders.
+/// Whether `c` is a blank or invisible character of the kind that emails use to fill empty cells
+/// and pad preheaders.
 fn is_spacer(c: char) -> bool {
     c.is_whitespace() || matches!(c, '\u{AD}' | '\u{34F}' | '\u{200B}'..='\u{200D}' | '\u{FEFF}')
 }
@@ -111,7 +115,8 @@ impl Writer {
             ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default()))?,
             ("a", false) => {
                 self.end_link()?;
-                // Separate adjacent links, as in a row of icons, so that a label does not run into the previous URL.
+                // Separate adjacent links, as in a row of icons, so that a label does not run into
+                // the previous URL.
                 if self.gap.is_empty() && self.out.ends_with(')') {
                     self.gap = " ";
                 }
@@ -207,7 +212,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Closes the open link by writing its URL after the label, unless the label is already that URL.
+    /// Closes the open link by writing its URL after the label, unless the label is already that
+    /// URL.
     fn end_link(&mut self) -> Result<(), OverBudget> {
         let Some((href, start)) = self.link.take() else {
             return Ok(());

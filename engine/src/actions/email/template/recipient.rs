@@ -29,7 +29,8 @@ impl<'a> Recipient<'a> {
         }
     }
 
-    /// Marks the reader as staff, who get the language of the journey or workspace instead of the customer's.
+    /// Marks the reader as staff, who get the language of the journey or workspace instead of the
+    /// customer's.
     #[must_use]
     pub fn staff(mut self, is_staff: bool) -> Self {
         if is_staff {

@@ -1,5 +1,5 @@
-//! The `From:` and `Reply-To:` lines. The author's text decides which part is the name and which the address, so a value in a
-//! name can never change the address.
+//! The `From:` and `Reply-To:` lines. The author's text decides which part is the name and which
+//! the address, so a value in a name can never change the address.
 
 use super::Values;
 use super::error::{Part, SyntaxError};
@@ -50,7 +50,8 @@ impl Addresses {
         line.is_some_and(|line| has_address(&line.written().text))
     }
 
-    /// The sender's address, unless it contains expressions. Expressions in the display name don't matter.
+    /// The sender's address, unless it contains expressions. Expressions in the display name don't
+    /// matter.
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
         let (_, address) = name_and_address(Key::From, &line.written()).ok()?;

@@ -1,4 +1,5 @@
-//! The text of a template or layout: which of the two it is, what it needs from the cluster, and its likely mistakes.
+//! The text of a template or layout: which of the two it is, what it needs from the cluster, and
+//! its likely mistakes.
 
 use super::error::SyntaxError;
 use super::header::{Key, Sections};
@@ -13,7 +14,8 @@ use sojourn_journey::language::template::{self, Syntax, has_tags};
 use sojourn_proto::stored::CatalogDraft;
 use std::sync::Arc;
 
-/// The maximum number of `{{ }}` outputs. A text with more could not be rendered, and would take hundreds of megabytes to parse.
+/// The maximum number of `{{ }}` outputs. A text with more could not be rendered, and would take
+/// hundreds of megabytes to parse.
 const MAX_OUTPUTS: usize = 50_000;
 
 /// A parsed template or layout. Cloning is cheap.
@@ -49,7 +51,8 @@ impl Source {
         })?
     }
 
-    /// The newest cluster feature that this template or layout uses, which every node must support to render it.
+    /// The newest cluster feature that this template or layout uses, which every node must support
+    /// to render it.
     pub fn feature(&self) -> Option<Feature> {
         let t = match self {
             Source::Template(t) => t,
@@ -123,7 +126,8 @@ impl Source {
         self.addresses().fixed_sender()
     }
 
-    /// The HTML without a layout, with expressions left unevaluated. A part that exceeds the rendering budget is empty.
+    /// The HTML without a layout, with expressions left unevaluated. A part that exceeds the
+    /// rendering budget is empty.
     pub fn unfilled_html(&self) -> String {
         match self {
             Source::Template(template) => template.unfilled_html(),
@@ -131,7 +135,8 @@ impl Source {
         }
     }
 
-    /// Warnings about likely mistakes, including those in Liquid branches that a particular customer would not reach.
+    /// Warnings about likely mistakes, including those in Liquid branches that a particular
+    /// customer would not reach.
     pub fn warnings(&self) -> Vec<String> {
         let (parts, format, misplaced) = match self {
             Source::Template(t) => (std::slice::from_ref(&t.body), t.format, t.misplaced.clone()),
@@ -177,8 +182,8 @@ impl Source {
     }
 }
 
-/// Warns about reads of `signal` and of facts, which may be unavailable when the template is rendered. Conditions and loops
-/// would silently treat them as `nil`.
+/// Warns about reads of `signal` and of facts, which may be unavailable when the template is
+/// rendered. Conditions and loops would silently treat them as `nil`.
 fn unavailable_values(part: &template::Template) -> Vec<String> {
     let mut warnings = Vec::new();
     if !part.needs_liquid() || !has_tags(&part.source) {
@@ -218,8 +223,8 @@ pub fn layout_name(saved: &CatalogDraft) -> Option<&str> {
     header(saved, Key::Layout)
 }
 
-/// Warns if a template saved before feature level 9 contains Liquid tags or a whole HTML document, which its older syntax does
-/// not support.
+/// Warns if a template saved before feature level 9 contains Liquid tags or a whole HTML document,
+/// which its older syntax does not support.
 pub fn outdated(saved: &CatalogDraft) -> Option<&'static str> {
     if saved.liquid {
         return None;

@@ -1,4 +1,5 @@
-//! The three forms of a bucket in memory (awake, packed and evicted), and the byte format of the last two.
+//! The three forms of a bucket in memory (awake, packed and evicted), and the byte format of the
+//! last two.
 
 use super::{Bucket, CustomerState, DecisionId};
 use crate::convert::Unreadable;
@@ -16,16 +17,18 @@ pub enum Slot {
     Awake(Arc<Bucket>),
     /// Encoded, to save memory.
     Packed(Arc<[u8]>),
-    /// Moved to history after a long idle period. The slot keeps the chain hash ([`chain_of`]), so that a decision applies
-    /// only to the state that it was made on, and the time at which the customers' audiences are due.
+    /// Moved to history after a long idle period. The slot keeps the chain hash ([`chain_of`]), so
+    /// that a decision applies only to the state that it was made on, and the time at which the
+    /// customers' audiences are due.
     Evicted(u64, Option<NonZeroI64>),
 }
 
-// Every customer keeps a slot forever, so the evicted form must not make `Slot` any larger than the packed form does.
+// Every customer keeps a slot forever, so the evicted form must not make `Slot` any larger than the
+// packed form does.
 const _: () = assert!(size_of::<Slot>() <= 24);
 
-/// The header, `format u8 | flags u8 | i64 LE`, lets an owner scan buckets without decoding them. The flags say what the
-/// number means.
+/// The header, `format u8 | flags u8 | i64 LE`, lets an owner scan buckets without decoding them.
+/// The flags say what the number means.
 const HEAD: usize = 10;
 const FORMAT: u8 = 1;
 /// Most customers fit in this many bytes, apart from their trace.
@@ -34,7 +37,8 @@ const USUAL_BYTES: usize = 1_024;
 const HAS_DUE: u8 = 1;
 /// Nothing can become due, and the header's number is the time of the last decision.
 const IDLE: u8 = 2;
-/// The header is followed by another `i64 LE`: when the customers' audiences are due. Used from feature level 9.
+/// The header is followed by another `i64 LE`: when the customers' audiences are due. Used from
+/// feature level 9.
 const AUDIENCES_DUE: u8 = 4;
 /// The format of an evicted bucket. It has no messages, and the header's number is its chain hash.
 const EVICTED: u8 = 2;
@@ -112,7 +116,8 @@ pub(crate) fn chain(ids: impl Iterator<Item = DecisionId>) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&bytes)
 }
 
-/// The time of the last decision, if the bucket's only customer is idle. Customers that share a hash are never evicted.
+/// The time of the last decision, if the bucket's only customer is idle. Customers that share a
+/// hash are never evicted.
 pub fn idle_since(bucket: &Bucket) -> Option<Time> {
     match bucket.as_slice() {
         [only] if only.is_idle() => Some(only.last_at),

@@ -8,7 +8,8 @@ use xxhash_rust::xxh3::xxh3_64;
 const DAY: i64 = 86_400_000_000;
 const NOW: Time = Time(20_000 * DAY);
 
-/// A brute-force version of `Audience::assess`, which evaluates the condition whenever a count or sum can change.
+/// A brute-force version of `Audience::assess`, which evaluates the condition whenever a count or
+/// sum can change.
 fn exhaustively(audience: &Audience, customer: &Customer) -> (bool, Option<Time>) {
     let is_member = |time| audience.verdict(customer, time) == Verdict::Member;
     let member = is_member(NOW);

@@ -11,8 +11,8 @@ use crate::language::wait::Wait;
 use std::collections::BTreeMap;
 
 impl DecisionBuilder<'_> {
-    /// Marks the reminders that `other` has sent as sent here too. Returns the combined progress of each trigger that
-    /// `other` advances.
+    /// Marks the reminders that `other` has sent as sent here too. Returns the combined progress of
+    /// each trigger that `other` advances.
     pub(super) fn inherit_progress(
         &mut self,
         other: &Execution,
@@ -33,8 +33,8 @@ impl DecisionBuilder<'_> {
                 continue;
             };
             if let Some(mark) = other.patterns.get(&acted_key(&theirs.place)) {
-                // The merge withdraws the other run's pending messages. If it has any, don't mark the transition as
-                // done, so that this run can still send them.
+                // The merge withdraws the other run's pending messages. If it has any, don't mark
+                // the transition as done, so that this run can still send them.
                 if !has_unsent(other, theirs) {
                     patterns.insert(acted_key(&ours.place), mark.clone());
                 }
@@ -49,7 +49,8 @@ impl DecisionBuilder<'_> {
         patterns
     }
 
-    /// Combines this run's progress on a trigger with the other run's. Returns `None` if `theirs` adds nothing.
+    /// Combines this run's progress on a trigger with the other run's. Returns `None` if `theirs`
+    /// adds nothing.
     fn combined(&mut self, way: &Transition, theirs: &[RecentSignal]) -> Option<Vec<RecentSignal>> {
         let mut ours = self.state.patterns.get(&way.place).cloned().unwrap_or_default();
         let before = ours.len();
@@ -61,14 +62,15 @@ impl DecisionBuilder<'_> {
                 ours.extend(added);
             }
             Trigger::Sequence { within, .. } => ours = self.in_window(within.as_ref(), theirs),
-            // Step 0 records that the signal arrived, which cancels the `absent` trigger. Inherit it even if this run's timer has
-            // already fired.
+            // Step 0 records that the signal arrived, which cancels the `absent` trigger. Inherit
+            // it even if this run's timer has already fired.
             Trigger::Absent { after: None, .. } => {
                 let cancels = |seen: &&RecentSignal| seen.step == 0;
                 let cancelled = theirs.iter().find(cancels)?;
                 return (ours.iter().find(cancels).is_none()).then(|| vec![*cancelled]);
             }
-            // With `after`, step 0 is the signal that starts the `absent` period, and step 1 is the signal that cancels it.
+            // With `after`, step 0 is the signal that starts the `absent` period, and step 1 is the
+            // signal that cancels it.
             Trigger::Absent { .. } => {
                 let started = *ours.last().filter(|_| self.armed(&way.place))?;
                 let cancels = |seen: &&RecentSignal| seen.step == 1 && seen.at >= started.at;
@@ -79,7 +81,8 @@ impl DecisionBuilder<'_> {
         (ours.len() > before).then_some(ours)
     }
 
-    /// The signals in `seen` that arrived before the trigger's `within` window closed for this visit.
+    /// The signals in `seen` that arrived before the trigger's `within` window closed for this
+    /// visit.
     fn in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
         let began = self.state.visit.began.at;
         let base = &self.compiled.base;
@@ -88,8 +91,9 @@ impl DecisionBuilder<'_> {
         seen.iter().take_while(is_in_time).copied().collect()
     }
 
-    /// Truncates an `all` trigger's [`Progress::Matched`] list to the `own` signals of this visit. Any further items are left
-    /// over from an earlier visit, and would be taken to describe the inherited signals.
+    /// Truncates an `all` trigger's [`Progress::Matched`] list to the `own` signals of this visit.
+    /// Any further items are left over from an earlier visit, and would be taken to describe the
+    /// inherited signals.
     fn shorten_note(&mut self, place: &str, own: usize, inherits: bool) {
         if let Some(Progress::Matched(noted)) = self.state.progress(place)
             && inherits
@@ -99,8 +103,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Marks a reminder round as sent if `other` has sent it for the same date, unless this run has sent that round or a later
-    /// one.
+    /// Marks a reminder round as sent if `other` has sent it for the same date, unless this run has
+    /// sent that round or a later one.
     fn inherit_reminders(&mut self, other: &Execution, theirs: &Stage, ours: &Stage) {
         for (theirs, ours) in counterparts::reminders(&theirs.reminders, &ours.reminders) {
             let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
@@ -133,8 +137,8 @@ fn has_unsent(state: &Execution, way: &Transition) -> bool {
         .any(|message| state.owed.iter().any(|o| o.action.place == message.place))
 }
 
-/// Whether all of a reminder round's messages are still pending and will be withdrawn by the merge. The surviving run can then
-/// send the round without duplicates.
+/// Whether all of a reminder round's messages are still pending and will be withdrawn by the merge.
+/// The surviving run can then send the round without duplicates.
 fn is_withdrawn_whole(state: &Execution, round: &[Action]) -> bool {
     let is_withdrawn = |message: &Action| {
         (!message.options.required || message.options.only_in_stage == Some(true))

@@ -49,8 +49,8 @@ impl DecisionBuilder<'_> {
         tasks.chain(failed).filter_map(|(number, action)| Some((number, action?))).collect()
     }
 
-    /// Updates an open task to the outcomes of the new version's task with the same `await` name. Returns `None` if
-    /// nothing changes.
+    /// Updates an open task to the outcomes of the new version's task with the same `await` name.
+    /// Returns `None` if nothing changes.
     fn with_new_outcomes(&self, versions: Versions<'_>, action: &Action) -> Option<Action> {
         let name = Task::of(action).and(action.awaited.as_ref())?;
         let stage = stage_of(&action.place).map(|stage| versions.migration.rename(stage));
@@ -76,8 +76,9 @@ impl DecisionBuilder<'_> {
     }
 }
 
-/// Points an action that could not be rendered at its definition in the new version: an equal action in the same stage
-/// or, if the stage has as many actions as before, the one at the same position.
+/// Points an action that could not be rendered at its definition in the new version: an equal
+/// action in the same stage or, if the stage has as many actions as before, the one at the same
+/// position.
 fn relocated(versions: Versions<'_>, action: &Action) -> Option<Action> {
     let old = action_at(versions.old, &action.place)?;
     let from = stage_of(&old.place);

@@ -1,16 +1,19 @@
-//! Carries the [`Progress`] of reminders, and of `all` and `idle` triggers, over to the new version.
+//! Carries the [`Progress`] of reminders, and of `all` and `idle` triggers, over to the new
+//! version.
 
 use crate::executions::execution::Execution;
 use crate::executions::migration::counterparts::keeps_progress;
 use crate::executions::migration::{MovedNote, Versions, counterparts};
 use crate::executions::notes::Progress;
 
-/// The progress to keep. Every stage is checked, because the record of sent reminders outlives a visit.
+/// The progress to keep. Every stage is checked, because the record of sent reminders outlives a
+/// visit.
 pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote> {
     let note = |place: &str| before.progress(place);
     let mut notes: Vec<MovedNote> = Vec::new();
     let mut keep = |from: &str, to: &str, progress: Progress| {
-        // Two old stages may map to the same new stage. Keep the first progress found; the current stage is checked first.
+        // Two old stages may map to the same new stage. Keep the first progress found; the current
+        // stage is checked first.
         if notes.iter().all(|note| note.to != to) {
             notes.push(progress.moved(from, to));
         }

@@ -9,8 +9,8 @@ use crate::executions::execution::{Execution, RecentSignal};
 use crate::language::compiled::{Compiled, Transition, Trigger};
 use std::mem::discriminant;
 
-/// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal towards the triggers at
-/// `places`. Nothing moves or acts, and no period of absence runs out.
+/// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal
+/// towards the triggers at `places`. Nothing moves or acts, and no period of absence runs out.
 pub(crate) fn replay_signal(
     compiled: &Compiled,
     customer: &Customer,
@@ -40,8 +40,9 @@ pub(crate) fn replay_signal(
     deciding.state
 }
 
-/// Adds to the `replayed` progress of a changed `all` or `sequence` the steps that the `old` trigger inherited in a
-/// merge. Those signals went to another execution, so replaying this one's timeline misses them.
+/// Adds to the `replayed` progress of a changed `all` or `sequence` the steps that the `old`
+/// trigger inherited in a merge. Those signals went to another execution, so replaying this one's
+/// timeline misses them.
 pub(super) fn with_inherited(
     replayed: &[RecentSignal],
     new: &Transition,

@@ -1,4 +1,5 @@
-//! Transfers an execution's timers and the progress of its patterns to their counterparts in the new version.
+//! Transfers an execution's timers and the progress of its patterns to their counterparts in the
+//! new version.
 
 use super::progress::with_inherited;
 use crate::data::reason::uncomputable;
@@ -19,17 +20,20 @@ use std::collections::BTreeMap;
 pub(super) struct Transfer {
     pub timers: Vec<Timer>,
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// Whether the execution stays overdue, because a stage deadline that has passed also exists in the new version.
+    /// Whether the execution stays overdue, because a stage deadline that has passed also exists in
+    /// the new version.
     pub overdue: bool,
     /// The new place of each timer that continues, by its old place.
     pub places: BTreeMap<String, String>,
     /// The places of new timers that need a value which has not arrived.
     pub unscheduled: Vec<String>,
-    /// The places of new timers whose time cannot be computed, with the messages of their incidents.
+    /// The places of new timers whose time cannot be computed, with the messages of their
+    /// incidents.
     pub errors: Vec<(String, String)>,
 }
 
-/// A transition, deadline, repeat or `stalled_after`, reduced to what is needed to compute its timer.
+/// A transition, deadline, repeat or `stalled_after`, reduced to what is needed to compute its
+/// timer.
 #[derive(Clone, Copy)]
 struct Timed<'a> {
     place: &'a str,
@@ -95,7 +99,8 @@ impl<'a> Timed<'a> {
 }
 
 impl Transfer {
-    /// Computes the execution's timers and patterns on the new version. `scope` has the values that were filled in for the new version.
+    /// Computes the execution's timers and patterns on the new version. `scope` has the values that
+    /// were filled in for the new version.
     pub(super) fn of(
         versions: Versions<'_>,
         before: &Execution,
@@ -112,8 +117,8 @@ impl Transfer {
             .iter()
             .filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
         for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-            // Signals inherited in a merge are not in the replayed timeline. Look for them in the progress of all the old stage's
-            // triggers, not only in this trigger's counterpart.
+            // Signals inherited in a merge are not in the replayed timeline. Look for them in the
+            // progress of all the old stage's triggers, not only in this trigger's counterpart.
             let replayed = filled.progress.get(&new.place).map(|replayed| {
                 let add = |progress: Vec<_>, other| with_inherited(&progress, new, other);
                 begun.clone().fold(replayed.clone(), add)
@@ -136,7 +141,8 @@ impl Transfer {
             mover.wait(new, mover.progress(old), before.visit.began.at);
         }
         mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
-        // Restore the original order, because timers with the same due time fire in the order in which they were armed.
+        // Restore the original order, because timers with the same due time fire in the order in
+        // which they were armed.
         let mut result = mover.result;
         result.timers.sort_by_key(|new| {
             let mut old = before.timers.iter();
@@ -181,7 +187,8 @@ impl<'a> Mover<'a> {
         if is_over { Progress::Over } else { Progress::NotStarted }
     }
 
-    /// Transfers a transition's timer and progress. `replayed` is the rebuilt progress of a trigger that has changed.
+    /// Transfers a transition's timer and progress. `replayed` is the rebuilt progress of a trigger
+    /// that has changed.
     fn transition(
         &mut self,
         old: Option<&Transition>,
@@ -202,14 +209,14 @@ impl<'a> Mover<'a> {
         let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
         let progress = match self.progress(old.and_then(Timed::of)) {
-            // The trigger has changed, so the signal that cancelled the old `absent` wait may no longer match. Start
-            // again.
+            // The trigger has changed, so the signal that cancelled the old `absent` wait may no
+            // longer match. Start again.
             Progress::Over if replayed.is_some() && was_cancelled => Progress::NotStarted,
             progress => progress,
         };
         let keeps_pattern = match (&new.trigger, Timed::of(new)) {
-            // With `after`, the `absent` period starts at a signal. It needs a timer only if it had one before, or if replaying
-            // the timeline found that signal.
+            // With `after`, the `absent` period starts at a signal. It needs a timer only if it had
+            // one before, or if replaying the timeline found that signal.
             (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
                 let start = seen.last().filter(|signal| signal.step == 0);
                 match (progress, start) {
@@ -242,7 +249,8 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Transfers an `idle` timer. The latest activity comes from `old`, the same trigger in the old version, or else from the backfill.
+    /// Transfers an `idle` timer. The latest activity comes from `old`, the same trigger in the old
+    /// version, or else from the backfill.
     fn idle(&mut self, old: Option<&Transition>, new: &Transition) {
         let visit = &self.before.visit;
         let active = match old {
@@ -268,15 +276,15 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Carries one timer over to the new version. `start` is when its wait would have begun had the execution always been on that
-    /// version.
+    /// Carries one timer over to the new version. `start` is when its wait would have begun had the
+    /// execution always been on that version.
     fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
         let base = &self.versions.new.base;
         let now = self.scope.now;
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
-        // These timers are recomputed from the definition later on, which would overwrite a due time kept from the old version. A
-        // pin prevents that (see `pins`).
+        // These timers are recomputed from the definition later on, which would overwrite a due
+        // time kept from the old version. A pin prevents that (see `pins`).
         let needs_pin = new.follows_data()
             || new.follows_zone()
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
@@ -370,7 +378,8 @@ impl<'a> Mover<'a> {
     }
 
     fn keep(&mut self, timer: &Timer, place: &str, due: Time, round: u32) {
-        // A timer that came due during a hold keeps its position in the queue, unless it is postponed.
+        // A timer that came due during a hold keeps its position in the queue, unless it is
+        // postponed.
         let waits = timer.waits && due <= self.scope.now;
         self.result.timers.push(Timer {
             place: place.to_owned(),

@@ -1,6 +1,7 @@
 //! Malicious expressions and data are rejected in bounded time.
 
-#![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the work
+// A test may look at the clock: it measures the work.
+#![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 
 use super::*;
 use crate::language::compile::on_large_stack;
@@ -41,7 +42,8 @@ fn hostile_texts_are_refused_fast() {
         "\"\\".repeat(MAX_SOURCE / 2),
     ];
     for text in [terms, columns, macros].iter().chain(&worst) {
-        // Parse on our own thread, because the CPU time of the thread that `Expression::parse` spawns cannot be read.
+        // Parse on our own thread, because the CPU time of the thread that `Expression::parse`
+        // spawns cannot be read.
         let timed = on_large_stack(|| {
             let began = cpu_time();
             (Expression::read(text), cpu_time().saturating_sub(began))

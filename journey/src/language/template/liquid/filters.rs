@@ -30,7 +30,8 @@ pub(super) struct Filter {
     pub name: &'static str,
     /// The filter's parameters, with optional ones in brackets.
     parameters: &'static [&'static str],
-    /// The filter's implementation; `None` for `default`, which evaluates its argument only if it is needed.
+    /// The filter's implementation; `None` for `default`, which evaluates its argument only if it
+    /// is needed.
     pub apply: Option<Apply>,
 }
 
@@ -165,7 +166,8 @@ fn string(text: impl Into<String>) -> Filtered {
     check_size(text.len()).map(|()| Value::String(text))
 }
 
-/// Fails if a result would exceed the size limit. Filters that can multiply their input call this before they allocate.
+/// Fails if a result would exceed the size limit. Filters that can multiply their input call this
+/// before they allocate.
 fn check_size(bytes: usize) -> Result<(), String> {
     if bytes > MAX_VALUES {
         Err(format!("would produce more than {MAX_VALUES} bytes"))

@@ -72,7 +72,8 @@ struct Lexer<'s> {
     tokens: Vec<Token<'s>>,
 }
 
-/// Splits a template into tokens. Without `whitespace_control`, the hyphen in `{{-x}}` is a minus sign.
+/// Splits a template into tokens. Without `whitespace_control`, the hyphen in `{{-x}}` is a minus
+/// sign.
 pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token<'_>>, Mistake> {
     let mut lexer = Lexer { source, at: 0, trims_next: false, tokens: Vec::new() };
     loop {
@@ -124,7 +125,8 @@ impl<'s> Lexer<'s> {
     fn output(&mut self, at: usize, trims: bool) -> Result<(), Mistake> {
         let start = at + 2 + usize::from(trims);
         let rest = &self.source[start..];
-        // The first `}}` closes the output, unless it is in a string or a map of a journey expression.
+        // The first `}}` closes the output, unless it is in a string or a map of a journey
+        // expression.
         let is_outside = |end: &usize| {
             !rest[..*end].contains('{') && scan::outermost(&rest[..=*end]).any(|at| at == *end)
         };

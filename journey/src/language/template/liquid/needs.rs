@@ -11,7 +11,8 @@ impl Template {
     /// The values that the template needs but would not get. `lacks` names the part of a path that
     /// is unavailable, if any is.
     ///
-    /// A value is not needed if it has an available default, or is only read in an `if` that tests whether it is set.
+    /// A value is not needed if it has an available default, or is only read in an `if` that tests
+    /// whether it is set.
     pub fn unmet_needs(&self, lacks: &dyn Fn(&FactPath) -> Option<String>) -> Vec<String> {
         let program = self.program();
         let search =

@@ -1,4 +1,5 @@
-//! Parses values and their filters. An operand is read as Liquid if possible, and otherwise as a journey expression.
+//! Parses values and their filters. An operand is read as Liquid if possible, and otherwise as a
+//! journey expression.
 
 use super::tree::{Call, Operand, Path, PathStep, Pipeline};
 use super::{MAX_BRACKETS, filters, scan};
@@ -34,8 +35,9 @@ impl Operands<'_> {
         self.declared.contains(name) || self.bound.contains(&name)
     }
 
-    /// Whether `name` is certainly a Liquid variable, so that the journey's data need not be searched for it. In a path such as
-    /// `order.total`, that holds only once `order` has been assigned or bound; until then, the path may name a fact.
+    /// Whether `name` is certainly a Liquid variable, so that the journey's data need not be
+    /// searched for it. In a path such as `order.total`, that holds only once `order` has been
+    /// assigned or bound; until then, the path may name a fact.
     fn hides_global(&self, name: &str, stands_alone: bool) -> bool {
         let names = if stands_alone { &self.declared } else { &self.assigned };
         self.bound.contains(&name) || (names.contains(name) && !BUILT_IN.contains(&name))
@@ -245,8 +247,8 @@ impl Operands<'_> {
         })))
     }
 
-    /// Registers expressions that look up a path's constant prefix in the journey's data. Returns each expression's index and the
-    /// number of steps that it covers.
+    /// Registers expressions that look up a path's constant prefix in the journey's data. Returns
+    /// each expression's index and the number of steps that it covers.
     fn globals(&mut self, root: &str, steps: &[PathStep]) -> Vec<(usize, usize)> {
         let mut names = vec![root.to_owned()];
         names.extend(steps.iter().map_while(|step| match step {
@@ -259,7 +261,8 @@ impl Operands<'_> {
         let shortest = if matches!(root, "signal" | "action") { 3 } else { 2 };
         let computed =
             (shortest..names.len()).find(|at| COMPUTED_MEMBERS.contains(&names[*at].as_str()));
-        // Facts are stored by their whole path, and `Shop.Shirt.size` may be a fact rather than the size of `Shop.Shirt`.
+        // Facts are stored by their whole path, and `Shop.Shirt.size` may be a fact rather than the
+        // size of `Shop.Shirt`.
         let whole = (computed.is_none() || !BUILT_IN.contains(&root)).then_some(names.len());
         let mut globals = Vec::new();
         for length in whole.into_iter().chain(computed) {
@@ -270,8 +273,8 @@ impl Operands<'_> {
     }
 }
 
-/// Whether an expression is a path that may have a value only in Liquid, such as `vars.items.size`, `vars.items[-1]`,
-/// `customer.first-name` or `nil`.
+/// Whether an expression is a path that may have a value only in Liquid, such as `vars.items.size`,
+/// `vars.items[-1]`, `customer.first-name` or `nil`.
 pub fn is_liquid_path(expression: &Expression) -> bool {
     let has_unknown_name = expression.names_alone().iter().any(|name| name != ROUND);
     let is_liquid = |segment: &Segment<'_>| match segment {
@@ -285,7 +288,8 @@ pub fn is_liquid_path(expression: &Expression) -> bool {
     })
 }
 
-/// Why an output such as `{{ ["first name"] }}` is refused. Liquid would look up that name, and an expression would print a list.
+/// Why an output such as `{{ ["first name"] }}` is refused. Liquid would look up that name, and an
+/// expression would print a list.
 pub fn quoted_name(source: &str) -> Option<&'static str> {
     let (inner, rest) = scan::bracketed(source, '[', ']')?;
     let is_name = matches!(literal(inner), Some(Operand::Literal(Value::String(_))));

@@ -94,7 +94,8 @@ pub(in crate::language::template) fn relay_tag(source: &str) -> Option<&str> {
         .find_map(|token| foreign::relay_tag(token.content))
 }
 
-/// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt or unsupported one.
+/// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt or unsupported
+/// one.
 pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
     let text = text.trim_start_matches('-').trim_start();
     let name = scan::name(text).map_or("", |(name, _)| name.trim_start_matches("end"));

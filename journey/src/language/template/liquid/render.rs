@@ -247,7 +247,8 @@ impl<'a> Renderer<'a> {
     }
 
     fn assign(&mut self, name: &'a str, mut datum: Datum) {
-        // In `{% assign total = total | plus: 1 %}`, an unset `total` does not count as a missing value.
+        // In `{% assign total = total | plus: 1 %}`, an unset `total` does not count as a missing
+        // value.
         if datum.value != Value::Null {
             datum.origin.missing.remove(name);
         }

@@ -38,7 +38,8 @@ pub(super) fn text(value: &Value) -> Cow<'_, str> {
     })
 }
 
-/// A value as the input of a list filter: nested lists are flattened, and a single value is a list of one.
+/// A value as the input of a list filter: nested lists are flattened, and a single value is a list
+/// of one.
 pub(super) fn items(value: &Value) -> Vec<&Value> {
     fn flatten<'v>(value: &'v Value, into: &mut Vec<&'v Value>) {
         match value {

@@ -1,5 +1,6 @@
-//! The files of the consent log, named `consent/ORIGIN.CLUSTER.NODE.RANDOM`. The origin is the first cluster in a line of
-//! restores. Each node also has one file in `stops/`, named in the same way.
+//! The files of the consent log, named `consent/ORIGIN.CLUSTER.NODE.RANDOM`. The origin is the
+//! first cluster in a line of restores. Each node also has one file in `stops/`, named in the same
+//! way.
 
 use crate::backups::BackupError;
 use crate::backups::archive::Archive;
@@ -19,7 +20,8 @@ pub(crate) struct LogFile {
 }
 
 impl LogFile {
-    /// Whether a backup of this time contains all changes in the file. A time in the future proves nothing.
+    /// Whether a backup of this time contains all changes in the file. A time in the future proves
+    /// nothing.
     pub(super) fn precedes(&self, backup: Timestamp) -> bool {
         backup.duration_since(self.written_at) > CLOCK_MARGIN
             && !sojourn_engine::clock::is_future(backup.as_microsecond())

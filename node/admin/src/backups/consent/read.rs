@@ -81,8 +81,8 @@ pub async fn read(
     Ok(Found { logs, until, gaps })
 }
 
-/// Follows a group's spans, ordered by their starts, from a backup's position. Returns the time up to which they continue
-/// it, and whether there are any and they have no gap.
+/// Follows a group's spans, ordered by their starts, from a backup's position. Returns the time up
+/// to which they continue it, and whether there are any and they have no gap.
 fn follow<'a>(spans: impl Iterator<Item = &'a ConsentSpan>, mut reached: u64) -> (i64, bool) {
     let mut until = 0;
     let mut is_whole = false;

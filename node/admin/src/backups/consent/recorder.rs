@@ -1,4 +1,5 @@
-//! Keeps the consent log up to date in every backup location that this node can reach, and reports where it is not.
+//! Keeps the consent log up to date in every backup location that this node can reach, and reports
+//! where it is not.
 
 use super::Positions;
 use super::replica::Replica;
@@ -18,12 +19,14 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 /// How often a node looks for changes.
 const TICK: Duration = Duration::from_millis(500);
-/// The delay after a first failure. It doubles up to [`LONGEST_RETRY`] for a location that is not expected to work.
+/// The delay after a first failure. It doubles up to [`LONGEST_RETRY`] for a location that is not
+/// expected to work.
 const RETRY: Duration = Duration::from_secs(1);
 const LONGEST_RETRY: Duration = Duration::from_secs(60);
 /// A write that takes longer than this is reported.
 const SLOW_WRITE: Duration = Duration::from_secs(20);
-/// After this long out of reach, a location of `backup now` is assumed to have been removed on purpose.
+/// After this long out of reach, a location of `backup now` is assumed to have been removed on
+/// purpose.
 const MISSED_FOR: Duration = Duration::from_secs(24 * 3_600);
 
 pub(crate) struct Recorder {
@@ -54,7 +57,8 @@ struct Progress {
 }
 
 impl Progress {
-    /// Whether failures are a problem. `backup now` may have written to a machine that no node can reach.
+    /// Whether failures are a problem. `backup now` may have written to a machine that no node can
+    /// reach.
     fn is_expected(&self) -> bool {
         self.is_required || self.reached_at.is_some_and(|at| at.elapsed() < MISSED_FOR)
     }
@@ -196,7 +200,8 @@ impl Recorder {
         })
     }
 
-    /// The number of locations that lack a change which this node has applied, apart from those out of its reach.
+    /// The number of locations that lack a change which this node has applied, apart from those out
+    /// of its reach.
     pub(crate) fn behind(&self) -> u64 {
         let stops = super::stops::position(&self.node.catalog.state());
         let is_behind = |target: &&Arc<Target>| {

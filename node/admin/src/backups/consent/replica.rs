@@ -63,7 +63,8 @@ impl Replica {
 
     /// Everything that has changed after a log index.
     pub(super) async fn changes(&self, after: u64) -> Result<ConsentSpan, BackupError> {
-        // The time is read before the position, and that before the changes, so the span claims no more than it has.
+        // The time is read before the position, and that before the changes, so the span claims no
+        // more than it has.
         let group = self.group();
         let now = clock::wall().0;
         let age = group.age().filter(|_| group.is_current());
@@ -105,7 +106,8 @@ impl Replica {
                     .map_err(BackupError::store)?;
                     span = read.map_err(BackupError::store)?;
                 }
-                // A replica that is being removed loses its history, and would seem to have no changes.
+                // A replica that is being removed loses its history, and would seem to have no
+                // changes.
                 if let sojourn_cluster::Role::Closed { reason } = &*group.role().borrow() {
                     let number = shard.number;
                     return Err(BackupError::Store(format!("shard {number} is closed: {reason}")));

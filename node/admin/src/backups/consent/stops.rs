@@ -1,4 +1,5 @@
-//! Writes and reads the snapshots of a catalog's [`stops`]. Each node replaces its own file, and a restore uses the newest.
+//! Writes and reads the snapshots of a catalog's [`stops`]. Each node replaces its own file, and a
+//! restore uses the newest.
 
 use super::files::{self, STOPS};
 use crate::backups::BackupError;
@@ -11,7 +12,8 @@ use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_proto::stored::Stops;
 use std::collections::BTreeSet;
 
-/// The log index after which no pause or revocation has changed. Other definitions have no position.
+/// The log index after which no pause or revocation has changed. Other definitions have no
+/// position.
 pub(super) fn position(state: &CatalogState) -> u64 {
     state.position.max(state.access.position)
 }
@@ -28,7 +30,8 @@ pub(super) struct Written {
 }
 
 impl Written {
-    /// Replaces this node's file if the stops have changed. The catalog has applied its log up to `applied`.
+    /// Replaces this node's file if the stops have changed. The catalog has applied its log up to
+    /// `applied`.
     pub(super) async fn update(
         &mut self,
         node: &ClusterContext,

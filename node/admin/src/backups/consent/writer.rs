@@ -1,7 +1,7 @@
 //! Writes this node's part of the consent log to one location.
 //!
-//! The current file is replaced with each write until it is full. The location itself says how far the log goes, so a
-//! writer can be dropped at any moment.
+//! The current file is replaced with each write until it is full. The location itself says how far
+//! the log goes, so a writer can be dropped at any moment.
 
 use super::replica::Replica;
 use super::{Positions, files, positions_of, stops};
@@ -24,15 +24,18 @@ const HEARTBEAT: Duration = Duration::from_secs(30);
 pub(super) struct Writer {
     archive: Archive,
     is_scheduled: bool,
-    /// The cluster's latest backup when the archive's key was chosen. A new backup may bring a new key.
+    /// The cluster's latest backup when the archive's key was chosen. A new backup may bring a new
+    /// key.
     key_as_of: Option<BackupInfo>,
     origin: String,
     /// Where the log must begin for this location's oldest backup.
     base: Positions,
-    /// A file that the location has as long as it is the same one, and not an empty mount point, for example.
+    /// A file that the location has as long as it is the same one, and not an empty mount point,
+    /// for example.
     anchor: String,
     name: String,
-    /// The content of the current file. The last span of each group says how far this writer has read.
+    /// The content of the current file. The last span of each group says how far this writer has
+    /// read.
     file: ConsentFile,
     stops: stops::Written,
     change_bytes: usize,
@@ -43,8 +46,9 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Any client can report a backup's location, so a node writes only where its cluster has a backup. A restored cluster
-    /// also writes to its scheduled location, as it may be lost before its first backup.
+    /// Any client can report a backup's location, so a node writes only where its cluster has a
+    /// backup. A restored cluster also writes to its scheduled location, as it may be lost before
+    /// its first backup.
     pub(super) async fn open(
         node: &ClusterContext,
         place: &str,
@@ -94,7 +98,8 @@ impl Writer {
         })
     }
 
-    /// How far this writer has read each group. After a successful [`Self::write`], the location has all of that.
+    /// How far this writer has read each group. After a successful [`Self::write`], the location
+    /// has all of that.
     pub(super) fn positions(&self) -> Positions {
         self.file.spans.iter().map(|span| (span.shard, span.up_to)).collect()
     }
@@ -122,7 +127,8 @@ impl Writer {
         Ok(positions)
     }
 
-    /// Writes the changes that the location lacks. The last write before a stop also records positions that have only moved.
+    /// Writes the changes that the location lacks. The last write before a stop also records
+    /// positions that have only moved.
     pub(super) async fn write(
         &mut self,
         node: &ClusterContext,
@@ -150,8 +156,8 @@ impl Writer {
                         stored = Some(self.stored_positions(&node.cluster).await?);
                     }
                     let stored = stored.as_ref().and_then(|all| all.get(&key).copied());
-                    // The whole journal is written in any case: a cluster that was set back to copies of its disks
-                    // reuses log indexes that the location already has.
+                    // The whole journal is written in any case: a cluster that was set back to
+                    // copies of its disks reuses log indexes that the location already has.
                     position.max(stored).unwrap_or(0).min(start)
                 }
             };

@@ -69,7 +69,8 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
         } else {
             outdated.push(number);
         }
-        // With a single survivor, every shard is in doubt, and an idle one would set the time far back.
+        // With a single survivor, every shard is in doubt, and an idle one would set the time far
+        // back.
         if !is_current || coverage.survivors.len() > 1 {
             gaps.complete_until = gaps.complete_until.min(shard.last_at);
         }

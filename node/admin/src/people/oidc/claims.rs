@@ -1,4 +1,5 @@
-//! What a provider reports about a person. A claim of an unexpected type is ignored, and never fails a login.
+//! What a provider reports about a person. A claim of an unexpected type is ignored, and never
+//! fails a login.
 
 use super::http::Object;
 use crate::people::fields::normalise;
@@ -45,7 +46,8 @@ impl Claims {
         Ok(())
     }
 
-    /// Whether the address or a claim that a rule needs is missing. A rule that matches an address needs `email_verified`.
+    /// Whether the address or a claim that a rule needs is missing. A rule that matches an address
+    /// needs `email_verified`.
     pub(super) fn is_incomplete(&self, provider: &LoginProvider) -> bool {
         let lacks_claim = |rule: &LoginRule| {
             let matches_address =
@@ -97,10 +99,12 @@ impl Claims {
         Ok(email)
     }
 
-    /// Whether a claim's value is an address that the provider reports as unverified. Neither accounts nor rules trust one.
+    /// Whether a claim's value is an address that the provider reports as unverified. Neither
+    /// accounts nor rules trust one.
     ///
-    /// `email_verified` describes `email` and its copies in other claims, but says nothing about a different address.
-    /// Without `email`, it describes the claims that may replace it and lack a flag of their own, such as `user.email_verified`.
+    /// `email_verified` describes `email` and its copies in other claims, but says nothing about a
+    /// different address. Without `email`, it describes the claims that may replace it and lack a
+    /// flag of their own, such as `user.email_verified`.
     fn is_unverified(&self, path: &str, value: &str) -> bool {
         let sent = |name: &str| {
             let found = [find(&self.id_token, name), find(&self.user_info, name)];
@@ -118,8 +122,9 @@ impl Claims {
         (has_own_verdict && is_denied(path)) || ((is_copy || replaces_email) && is_denied("email"))
     }
 
-    /// Whether a claim may hold an address that the person entered. Some providers send `email_verified: false` for
-    /// everyone without an address, which says nothing about their groups or a login name that an administrator trusts.
+    /// Whether a claim may hold an address that the person entered. Some providers send
+    /// `email_verified: false` for everyone without an address, which says nothing about their
+    /// groups or a login name that an administrator trusts.
     fn may_replace_email(&self, path: &str) -> bool {
         let is_single = self.get(path).is_some_and(Value::is_string);
         path.to_lowercase().contains("mail") || (is_single && path != self.chosen_claim)
@@ -155,7 +160,8 @@ impl Claims {
         }
     }
 
-    /// Whether a claim equals `value`, is an object that has it as a key, or is a list with such an item.
+    /// Whether a claim equals `value`, is an object that has it as a key, or is a list with such an
+    /// item.
     fn has_value(&self, path: &str, value: &str) -> bool {
         let equals = |found: &Value| match found {
             Value::String(text) => text == value,
@@ -166,7 +172,8 @@ impl Claims {
         self.get(path).into_iter().flat_map(items).any(equals)
     }
 
-    /// Explains a claim that a rule needs and that the provider left out for its size, as Entra ID does with groups.
+    /// Explains a claim that a rule needs and that the provider left out for its size, as Entra ID
+    /// does with groups.
     pub fn overage(&self, provider: &LoginProvider) -> Option<String> {
         let is_left_out = |claim: &&String| {
             let is_elsewhere = self.has(&format!("_claim_names.{claim}"))
@@ -203,7 +210,8 @@ fn email_claim(provider: &LoginProvider) -> &str {
     }
 }
 
-/// Follows a dotted path. A claim's own name may contain dots, as `https://example.org/groups` does.
+/// Follows a dotted path. A claim's own name may contain dots, as `https://example.org/groups`
+/// does.
 fn find<'a>(claims: &'a Object, path: &str) -> Option<&'a Value> {
     let nested = || {
         path.match_indices('.')

@@ -112,7 +112,8 @@ pub(super) struct Response {
 }
 
 impl Response {
-    /// The body of a successful response. An error quotes only the provider's message, as the rest may contain tokens.
+    /// The body of a successful response. An error quotes only the provider's message, as the rest
+    /// may contain tokens.
     pub fn object(&self) -> Result<Object, String> {
         let json = self.json();
         if let Some(error) = json["error"].as_str() {

@@ -136,7 +136,8 @@ pub(super) fn address(provider: &LoginProvider, claims: &Claims) -> Result<Strin
     fields::email(given).map_err(|_| format!("{given:?} is not a valid email address"))
 }
 
-/// Finds or creates the person. The key is the issuer and subject, because addresses change and get reassigned.
+/// Finds or creates the person. The key is the issuer and subject, because addresses change and get
+/// reassigned.
 pub(super) fn identify(
     state: &AccessState,
     provider: &LoginProvider,
@@ -195,7 +196,8 @@ pub(super) fn identify(
     Ok(record)
 }
 
-/// Replaces the person's mapped grants. A profile that an administrator has given in a workspace takes precedence.
+/// Replaces the person's mapped grants. A profile that an administrator has given in a workspace
+/// takes precedence.
 pub(super) fn apply_rules(
     state: &AccessState,
     provider: &LoginProvider,

@@ -1,4 +1,5 @@
-//! Test logins, which show an administrator what a provider sends and what a real login would make of it.
+//! Test logins, which show an administrator what a provider sends and what a real login would make
+//! of it.
 
 use super::{log_in, required, within};
 use crate::people::oidc::{Attempt, Claims};

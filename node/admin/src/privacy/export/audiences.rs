@@ -1,4 +1,5 @@
-//! The fields of an export that hold a customer's audience memberships and measures, as their record stores them.
+//! The fields of an export that hold a customer's audience memberships and measures, as their
+//! record stores them.
 
 use serde_json::{Value as Json, json};
 use sojourn_journey::customers::audience::{Audiences, Memberships};

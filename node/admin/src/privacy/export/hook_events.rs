@@ -1,4 +1,5 @@
-//! Exports a person's waiting and dropped hook events, without the parts that are about other people.
+//! Exports a person's waiting and dropped hook events, without the parts that are about other
+//! people.
 
 use serde_json::{Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
@@ -76,7 +77,8 @@ impl HookExport {
         self.person.find_in(&self.read(json)).is_some_and(|how| self.is_theirs(how))
     }
 
-    /// The person's part of an event, and whether that is all of it; `None` if it cannot be separated from other people's.
+    /// The person's part of an event, and whether that is all of it; `None` if it cannot be
+    /// separated from other people's.
     fn content(&self, event: &KeptEvent) -> Option<(Json, bool)> {
         let (is_whole, content) = match (&event.request, &event.signal) {
             (Some(request), _) => {
@@ -100,8 +102,8 @@ impl HookExport {
         self.person.is_alone_in(&self.read(&content)).then_some((content, is_whole))
     }
 
-    /// Reduces each list that has the person to their items. Returns whether one was a batch, rather than plain values
-    /// such as recipients. The lists beside a batch are dropped.
+    /// Reduces each list that has the person to their items. Returns whether one was a batch,
+    /// rather than plain values such as recipients. The lists beside a batch are dropped.
     fn narrow(&self, json: &mut Json) -> bool {
         match json {
             Json::Array(items) if items.iter().any(|item| self.is_in(item)) => {

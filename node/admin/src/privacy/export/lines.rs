@@ -1,4 +1,5 @@
-//! The lines of an export. Their fields are a public format, described in `docs/customers/privacy.md`.
+//! The lines of an export. Their fields are a public format, described in
+//! `docs/customers/privacy.md`.
 
 use super::audiences::{measures, memberships};
 use serde_json::{Map, Value as Json, json};
@@ -35,7 +36,8 @@ fn time(at: Time) -> String {
     at.to_string()
 }
 
-/// Appends stored JSON to an object without parsing it, so that numbers and the order of keys stay as they were sent.
+/// Appends stored JSON to an object without parsing it, so that numbers and the order of keys stay
+/// as they were sent.
 fn with_raw(object: &Json, fields: &[(&str, &[u8])]) -> String {
     let mut line = object.to_string();
     line.pop();
@@ -62,7 +64,8 @@ pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audienc
     let early = customer.early.iter().map(
         |fact| json!({ "journey": fact.journey, "path": fact.path, "value": value(&fact.value) }),
     );
-    // A conflict's owner is another person, so only the identifier that this customer's signals carried is exported.
+    // A conflict's owner is another person, so only the identifier that this customer's signals
+    // carried is exported.
     let conflicts = customer.links.conflicts.iter().map(|c| identifier(&c.identifier));
     let groups = customer.assignments.iter().map(|((journey, split), one)| {
         json!({ "journey": journey, "split": split, "group": one.group, "at": time(one.at) })
@@ -83,7 +86,8 @@ pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audienc
     line.to_string()
 }
 
-/// The entries for any spelling of these addresses, each once, and the changes to them that streams keep.
+/// The entries for any spelling of these addresses, each once, and the changes to them that streams
+/// keep.
 pub(super) fn suppressions(
     catalog: &CatalogState,
     workspace: &str,

@@ -1,8 +1,8 @@
 //! Erases a batch of inactive customers under one receipt.
 //!
-//! The catalog first stores the candidates, with everything that must be known once they are gone. Each customer's actor
-//! then decides whether they are still inactive. Only those who were erased become part of the erasure, so a restore never
-//! omits a customer who came back in time.
+//! The catalog first stores the candidates, with everything that must be known once they are gone.
+//! Each customer's actor then decides whether they are still inactive. Only those who were erased
+//! become part of the erasure, so a restore never omits a customer who came back in time.
 
 use super::{CUSTOMERS, Period, cutoff};
 use crate::limits;
@@ -63,7 +63,8 @@ pub(super) async fn start(
         if Period::of(state, workspace, CUSTOMERS) != Some(period) {
             return Err("the retention period has been changed".to_owned());
         }
-        // Opt-outs must be on the list before their records are gone, or a new signal could cause a message.
+        // Opt-outs must be on the list before their records are gone, or a new signal could cause a
+        // message.
         let mut suppress = Vec::new();
         for candidate in &candidates {
             suppress.extend(records::hide_addresses(&mut candidate.clone(), state).suppress);
@@ -131,7 +132,8 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
     // The period may have been lengthened or removed while a shard was unavailable.
     let period = Period::of(&api.catalog.state(), workspace, CUSTOMERS);
     let applies = period.is_some_and(|period| before <= cutoff(period.days, clock::wall().0));
-    // Unlike in other erasures, the customer's own record goes first: only it can tell whether they are still inactive.
+    // Unlike in other erasures, the customer's own record goes first: only it can tell whether they
+    // are still inactive.
     let unless_active = EraseRecord { inactive_before: Some(before), ..step(own) };
     if !(applies && submit(api, workspace, unless_active).await?) {
         let found = records::inspect(api, &CallContext::internal(), workspace, own.clone()).await?;
@@ -156,7 +158,8 @@ async fn submit(api: &PrivacyService, workspace: &str, step: EraseRecord) -> Res
     Ok(answer.erased)
 }
 
-/// Makes the erased candidates part of their batch and drops the others. Returns the change that hides their addresses.
+/// Makes the erased candidates part of their batch and drops the others. Returns the change that
+/// hides their addresses.
 fn finish(batch: &mut Erasure, erased: &[bool], state: &CatalogState) -> ErasureChange {
     let mut change = ErasureChange::default();
     if batch.removed_at > 0 {

@@ -34,7 +34,8 @@ pub(in crate::privacy) async fn preview(
     dry_run(api, call, request, HISTORY).await
 }
 
-/// Sets a dry run's cutoff and warnings. `period` is how long a shard would keep history, in microseconds.
+/// Sets a dry run's cutoff and warnings. `period` is how long a shard would keep history, in
+/// microseconds.
 pub(super) fn describe(
     api: &PrivacyService,
     space: &str,

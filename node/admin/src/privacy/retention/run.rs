@@ -31,9 +31,11 @@ const BATCH_WITHIN: Duration = Duration::from_secs(60);
 /// A batch is full at this many customers, or once they have this many records and addresses.
 const BATCH_CUSTOMERS: usize = 250;
 const BATCH_HASHES: usize = 2_000;
-/// The most batches in the cluster that may wait for the nodes to purge. Every node keeps them decoded until then.
+/// The most batches in the cluster that may wait for the nodes to purge. Every node keeps them
+/// decoded until then.
 const UNPURGED_BATCHES: usize = 2_000;
-/// A run's cutoff is at most this far past the previous one, which limits what a wrong clock or a long outage can erase.
+/// A run's cutoff is at most this far past the previous one, which limits what a wrong clock or a
+/// long outage can erase.
 const LONGEST_STEP: i64 = 7 * DAY;
 
 /// The progress of one search for inactive customers in a workspace.

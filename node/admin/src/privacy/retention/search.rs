@@ -40,7 +40,8 @@ pub(super) async fn ask(
     Ok(answer.inactive.unwrap_or_default())
 }
 
-/// Whether a customer has joined or left a topic since a time. The catalog records that, rather than their record.
+/// Whether a customer has joined or left a topic since a time. The catalog records that, rather
+/// than their record.
 fn has_chosen_topics(state: &CatalogState, record: &CustomerState, since: i64) -> bool {
     let workspace = record.workspace.as_str();
     record.customer.owned().any(|identifier| {

@@ -1,4 +1,5 @@
-//! Attribution cards: the conversions, and optionally their value, that one model credits to each channel.
+//! Attribution cards: the conversions, and optionally their value, that one model credits to each
+//! channel.
 
 use super::table::{Key, Table};
 use super::{cell, heading, named, records, total};

@@ -1,4 +1,5 @@
-//! Cohort cards: for those who started in the same day, week or month, the share that returns or converts in each later one.
+//! Cohort cards: for those who started in the same day, week or month, the share that returns or
+//! converts in each later one.
 
 use super::headings;
 use super::table::{Key, Table};

@@ -10,7 +10,8 @@ use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
 
 const UNOPENED: &str = "no opens or clicks were recorded; check that `email.tracking` is on";
 
-/// `tables` has the table of each of the card's [`parts`](crate::dashboards::emails::parts), whose plans are `plans`.
+/// `tables` has the table of each of the card's [`parts`](crate::dashboards::emails::parts), whose
+/// plans are `plans`.
 pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<Table, String> {
     let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), tables.last()) else {
         return Err("a report is missing".to_owned());
@@ -81,7 +82,8 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
     for (part, table) in tables.iter().enumerate() {
         let mut total = find(part, &Key::Total);
         if part >= RATES.len() {
-            // A purchase may come after the card's period, where the card's own configuration would not find it.
+            // A purchase may come after the card's period, where the card's own configuration would
+            // not find it.
             if let Some(records) = &mut total.records {
                 records.config.clone_from(&table.card.config);
             }

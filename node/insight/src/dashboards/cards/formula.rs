@@ -1,4 +1,5 @@
-//! Combines the tables of a formula's terms, cell by cell. A total is the formula of the terms' totals.
+//! Combines the tables of a formula's terms, cell by cell. A total is the formula of the terms'
+//! totals.
 
 use super::table::{Axis, Key, Place, Table, check_size};
 use super::{cell, headings, named};

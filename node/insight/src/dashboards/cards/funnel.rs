@@ -1,4 +1,5 @@
-//! Funnel cards. A plain funnel has a row for each step, and a grouped one has a row for each group.
+//! Funnel cards. A plain funnel has a row for each step, and a grouped one has a row for each
+//! group.
 
 use super::headings;
 use super::table::{Key, Table};
@@ -18,7 +19,8 @@ struct Counts<'a> {
 }
 
 impl<'a> Counts<'a> {
-    /// Counts that the report omits are zero, such as those of an empty period, or `in_progress` without a window.
+    /// Counts that the report omits are zero, such as those of an empty period, or `in_progress`
+    /// without a window.
     fn new(
         plan: &'a Plan,
         mut reached: Vec<u64>,
@@ -48,7 +50,8 @@ impl<'a> Counts<'a> {
         )
     }
 
-    /// The paths that got no further than one of `steps`. Those that can still continue come first, if that is known.
+    /// The paths that got no further than one of `steps`. Those that can still continue come first,
+    /// if that is known.
     fn stopped(&self, steps: std::ops::Range<usize>) -> Vec<CardCell> {
         let at_any = |state: &str| {
             let each: Vec<Value> = steps.clone().map(|at| self.condition(state, at)).collect();

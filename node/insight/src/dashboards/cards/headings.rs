@@ -48,7 +48,8 @@ pub(super) fn title(axis: &str) -> String {
     letters.next().map(|letter| letter.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
-/// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is older, comes first.
+/// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is
+/// older, comes first.
 pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> {
     let grain = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis));
     let day_of = |key: &AxisEntry| {
@@ -106,7 +107,8 @@ pub(super) fn keys(groups: &[Group]) -> Vec<Key> {
     groups.iter().map(|group| group.key.clone()).chain([Key::Total]).collect()
 }
 
-/// The empty periods that extend an axis to both ends of the dashboard's period, but not into the future.
+/// The empty periods that extend an axis to both ends of the dashboard's period, but not into the
+/// future.
 fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
     let setting = &plan.setting;
     let today = setting.zone.to_datetime(setting.now).date();

@@ -139,7 +139,8 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
     }
 }
 
-/// Warns about the paths that a sum or mean leaves out. If it adds up events, the report counts those itself.
+/// Warns about the paths that a sum or mean leaves out. If it adds up events, the report counts
+/// those itself.
 fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
     let variable = plan.card.variable.as_ref()?;
     let overall = report.all.all.as_ref()?;
@@ -154,8 +155,8 @@ fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
     })
 }
 
-/// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting one leaves only buyers,
-/// all of whom have converted.
+/// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting
+/// one leaves only buyers, all of whom have converted.
 fn narrowed(plan: &Plan) -> Option<String> {
     let card = &plan.card;
     let metric = plan.card.metric();
@@ -175,7 +176,8 @@ fn narrowed(plan: &Plan) -> Option<String> {
     Some(format!("only {} {event} the selected {property} are counted", noun(plan).to_lowercase()))
 }
 
-/// Says where amounts come from, when variables are read, and how many executions are not drop-offs yet.
+/// Says where amounts come from, when variables are read, and how many executions are not drop-offs
+/// yet.
 fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
     let card = &plan.card;
     let mut notes = Vec::new();

@@ -71,8 +71,8 @@ fn change((value, previous): (f64, f64)) -> Option<f64> {
     }
 }
 
-/// The axis of the compared table, and where each period has its entries. Periods are matched by position, and all other
-/// groups by key.
+/// The axis of the compared table, and where each period has its entries. Periods are matched by
+/// position, and all other groups by key.
 fn matched(
     current: &Axis,
     earlier: &Axis,
@@ -113,7 +113,8 @@ fn matched(
     (axis, matches)
 }
 
-/// Warns about the entries of the earlier period that are not shown, such as the last days of a longer month.
+/// Warns about the entries of the earlier period that are not shown, such as the last days of a
+/// longer month.
 fn unmatched(earlier: &Axis, matches: &[Match], noun: &str) -> Option<String> {
     let shown: BTreeSet<usize> = matches
         .iter()

@@ -1,4 +1,5 @@
-//! A card's table with a key for each row and column, so that the tables of several terms or periods can be matched.
+//! A card's table with a key for each row and column, so that the tables of several terms or
+//! periods can be matched.
 
 use crate::dashboards::calendar::Grain;
 use crate::limits;
@@ -11,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(in crate::dashboards) const TOO_MANY_CELLS: &str =
     "the dashboard has too many cells; choose a shorter period, or group by week or month";
 
-/// Identifies a row or column. Labels cannot, because two stages may have the same title. Variants are in display order.
+/// Identifies a row or column. Labels cannot, because two stages may have the same title. Variants
+/// are in display order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
     /// All periods before this day.
@@ -61,7 +63,8 @@ impl Axis {
         self.keys().any(Key::is_remainder)
     }
 
-    /// Adds the entries that are new, except a second remainder. Values follow those that are already there.
+    /// Adds the entries that are new, except a second remainder. Values follow those that are
+    /// already there.
     pub fn merge(&mut self, entries: impl IntoIterator<Item = (Key, CardHeading)>) {
         let known: BTreeSet<Key> = self.keys().cloned().collect();
         let has_remainder = self.has_remainder();
@@ -107,7 +110,8 @@ pub(in crate::dashboards) struct Table {
     pub(super) rows: Axis,
     pub(super) columns: Axis,
     pub(super) cells: Vec<Vec<CardCell>>,
-    /// Each column's cell if nothing was counted. The last cell also stands for any further columns.
+    /// Each column's cell if nothing was counted. The last cell also stands for any further
+    /// columns.
     pub(super) empty: Vec<CardCell>,
 }
 

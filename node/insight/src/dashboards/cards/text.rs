@@ -1,5 +1,5 @@
-//! Writes a card's numbers in English. The result also describes one format for each column. Texts follow it if the card
-//! has a unit or a formula.
+//! Writes a card's numbers in English. The result also describes one format for each column. Texts
+//! follow it if the card has a unit or a formula.
 
 use crate::dashboards::definition::Kind;
 use crate::dashboards::emails::REVENUE_COLUMN;

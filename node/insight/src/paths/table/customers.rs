@@ -1,4 +1,5 @@
-//! Groups records into customers. After a merge, each piece of history stays on the record where it was written.
+//! Groups records into customers. After a merge, each piece of history stays on the record where it
+//! was written.
 
 use super::records::Record;
 use sojourn_engine::hashing::HashMap;
@@ -73,7 +74,8 @@ impl<'a> Member<'a> {
 /// Customers in the order of a log, which is by name and hash.
 pub(super) struct Customers<'a> {
     members: Vec<Member<'a>>,
-    /// For each member, the index of the member that it was merged into, or its own. Then its own index.
+    /// For each member, the index of the member that it was merged into, or its own. Then its own
+    /// index.
     order: Vec<(u32, u32)>,
 }
 
@@ -99,7 +101,8 @@ impl<'a> Customer<'a, '_> {
 impl<'a> Customers<'a> {
     /// The records must include all that are connected to any of them.
     pub fn new(records: impl Iterator<Item = (u64, &'a Record)>) -> Customers<'a> {
-        // Records are scattered in memory, so reading one is slow. This pass notes enough to seldom need a second look.
+        // Records are scattered in memory, so reading one is slow. This pass notes enough to seldom
+        // need a second look.
         let mut sorted = Vec::with_capacity(records.size_hint().0);
         for (hash, record) in records {
             let mut add = |rows| {
@@ -145,7 +148,8 @@ impl<'a> Customers<'a> {
         })
     }
 
-    /// Touches the rows of the next members. Their cache misses then overlap, which nearly halves the time to read them.
+    /// Touches the rows of the next members. Their cache misses then overlap, which nearly halves
+    /// the time to read them.
     fn fetch(&self, from: usize) {
         for (_, at) in self.order[from..].iter().take(FETCHED_MEMBERS) {
             let bytes = self.members[*at as usize].rows.0.iter().take(FETCHED_BYTES);

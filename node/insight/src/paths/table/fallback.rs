@@ -1,7 +1,7 @@
 //! Fills a table from traces while some node runs a release that cannot send rows.
 //!
-//! Traces have either signals or the stages of one journey, so each needs its own table. They don't say which signals
-//! reached an execution, so it sees all that arrived on its record while it ran.
+//! Traces have either signals or the stages of one journey, so each needs its own table. They don't
+//! say which signals reached an execution, so it sees all that arrived on its record while it ran.
 
 use super::source::{Column, Needs, Source};
 use sojourn_engine::table::rows::{Row, Values, put_value};

@@ -1,4 +1,5 @@
-//! The logs that have been built from a table. When records change, only their customers are built again.
+//! The logs that have been built from a table. When records change, only their customers are built
+//! again.
 
 use super::customers::Customers;
 use super::records::Records;
@@ -22,7 +23,8 @@ struct Built {
     changed: HashSet<u64>,
 }
 
-/// A table's logs, the most recently used last. Only the holder of the table's lock may add or update one.
+/// A table's logs, the most recently used last. Only the holder of the table's lock may add or
+/// update one.
 #[derive(Default)]
 pub(super) struct Logs(Mutex<Vec<Built>>);
 

@@ -13,7 +13,8 @@ const OPENED: &str = "email.opened";
 const CLICKED: &str = "email.clicked";
 /// The activities of emails.
 pub(in crate::paths) const EMAIL_TYPES: [&str; 4] = [SENT, FAILED, OPENED, CLICKED];
-/// The field that is 1 for the events of required emails. Unlike `class`, it is not a name that signals use too.
+/// The field that is 1 for the events of required emails. Unlike `class`, it is not a name that
+/// signals use too.
 pub(crate) const REQUIRED_EMAIL: &str = "__REQUIRED_EMAIL__";
 
 /// One event of the source.
@@ -24,12 +25,14 @@ pub(super) struct Row {
     pub fields: Vec<(&'static str, String)>,
 }
 
-/// Whether the source leaves out signals of this type, because it has events of its own with that name.
+/// Whether the source leaves out signals of this type, because it has events of its own with that
+/// name.
 pub(super) fn replaces(signal_type: &str) -> bool {
     EMAIL_TYPES.contains(&signal_type)
 }
 
-/// Returns one customer's events in order of time, given those of all their records. Emails to anyone else are left out.
+/// Returns one customer's events in order of time, given those of all their records. Emails to
+/// anyone else are left out.
 pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView) -> Vec<Row> {
     for event in &mut events {
         classify(event, workspace);
@@ -68,7 +71,8 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
     rows
 }
 
-/// The fields that say which message an event is about. They come from the version that sent it, which never changes.
+/// The fields that say which message an event is about. They come from the version that sent it,
+/// which never changes.
 fn identity(event: &v1::MessageRecord, workspace: &WorkspaceView) -> Vec<(&'static str, String)> {
     let journey = workspace.journeys.get(&event.journey);
     let (stage, message) = journey

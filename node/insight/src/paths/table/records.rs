@@ -60,7 +60,8 @@ pub(super) struct Records {
     numbers: HashMap<String, u32>,
     /// Each with the number of rows that have it.
     pub mappings: BTreeMap<Mapping, usize>,
-    /// Both directions of every link and adoption seen so far. One that no longer holds only causes extra work.
+    /// Both directions of every link and adoption seen so far. One that no longer holds only causes
+    /// extra work.
     connections: BTreeSet<(u64, u64)>,
     row_bytes: usize,
 }
@@ -108,7 +109,8 @@ impl Records {
         for (hash, bytes) in page.hashes.into_iter().zip(page.rows) {
             self.remove(hash);
             self.row_bytes += bytes.len();
-            // Rows that share a page's buffer are copied, so that an erased customer's rows don't outlive their record.
+            // Rows that share a page's buffer are copied, so that an erased customer's rows don't
+            // outlive their record.
             let mut record =
                 Record { bytes: Vec::from(bytes).into(), names: names.clone(), has_one_key: false };
             self.index(hash, &mut record);
@@ -158,7 +160,8 @@ impl Records {
         found
     }
 
-    /// Drops the connections between records that are gone. Update the logs first, because that needs them.
+    /// Drops the connections between records that are gone. Update the logs first, because that
+    /// needs them.
     pub fn prune(&mut self) {
         let exists = |hash| self.all.contains_key(&hash);
         self.connections.retain(|&(a, b)| exists(a) || exists(b));

@@ -96,7 +96,8 @@ fn add_email(writer: &mut Writer<'_>, email: &messages::Row) {
     writer.rows.end_signal();
 }
 
-/// Adds a case for each customer whom a split counts. Customers who were merged later count once, where they were first.
+/// Adds a case for each customer whom a split counts. Customers who were merged later count once,
+/// where they were first.
 pub(super) fn write_assigned(
     writer: &mut Writer<'_>,
     customers: &Customers<'_>,

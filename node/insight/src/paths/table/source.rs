@@ -1,4 +1,5 @@
-//! What a report needs from the event table: the source of its log, and the columns of its properties.
+//! What a report needs from the event table: the source of its log, and the columns of its
+//! properties.
 
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::reports::marks::field_of;
@@ -21,7 +22,8 @@ pub(in crate::paths) enum Column {
     Attribute(String),
     /// A journey and its split.
     Group(String, String),
-    /// The group of an assignment in [`Source::Assigned`], which is in its row rather than in a column.
+    /// The group of an assignment in [`Source::Assigned`], which is in its row rather than in a
+    /// column.
     CountedGroup,
     /// Identifies a signal that moved several executions. Shards send it unasked.
     Shared,
@@ -112,7 +114,8 @@ pub(in crate::paths) struct Stages {
     /// Only those that started in this version, unless it is 0.
     pub version: u32,
     pub details: bool,
-    /// The live version, and the stages of every version. They tell a renamed stage from a removed one.
+    /// The live version, and the stages of every version. They tell a renamed stage from a removed
+    /// one.
     pub live: u32,
     pub names: BTreeMap<u32, BTreeSet<String>>,
 }

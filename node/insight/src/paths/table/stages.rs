@@ -12,8 +12,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 /// The new name of each renamed stage, as indexes among the table's names.
 pub(super) type Renames = BTreeMap<usize, usize>;
 
-/// Finds the stages that migrations have renamed: the old name is gone from the live version, and the new one didn't
-/// exist next to it. Executions that were moved into an existing stage keep their earlier visits as they were.
+/// Finds the stages that migrations have renamed: the old name is gone from the live version, and
+/// the new one didn't exist next to it. Executions that were moved into an existing stage keep
+/// their earlier visits as they were.
 pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
     let has = |version: u32, name: usize| {
         let stages = source.names.get(&version);
@@ -28,7 +29,8 @@ pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
             targets.entry(mapping.from).or_default().insert(mapping.to);
         }
     }
-    // A stage may have been renamed several times, and different executions may have taken different steps.
+    // A stage may have been renamed several times, and different executions may have taken
+    // different steps.
     let resolve = |from: usize| {
         let mut pending = vec![from];
         let mut seen = BTreeSet::new();
@@ -118,7 +120,8 @@ pub(super) fn write(
         for piece in customer.members().flat_map(|member| pieces(member, journey)) {
             match adopted.get(&piece.id).map(Vec::as_slice) {
                 None => executions.push(piece),
-                // It belongs to the customer who has its last piece, even after an unlink. Its start may have expired.
+                // It belongs to the customer who has its last piece, even after an unlink. Its
+                // start may have expired.
                 Some([first, .., last])
                     if first.version != 0 && std::ptr::eq(last.rows.0, piece.rows.0) =>
                 {
@@ -182,7 +185,8 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
                     writer.column(column as usize).into_iter().for_each(|c| writer.rows.clear(c))
                 }
                 Row::Visit { name, time, is_caused } => {
-                    // Stages keep the order in which they were entered, even if a late signal caused a move.
+                    // Stages keep the order in which they were entered, even if a late signal
+                    // caused a move.
                     latest = latest.max(time);
                     let Some(step) = step(writer, name, latest) else {
                         continue;

@@ -1,4 +1,5 @@
-//! Converts a shard's rows to traces, for `Paths.Traces` and for nodes of releases that cannot read rows.
+//! Converts a shard's rows to traces, for `Paths.Traces` and for nodes of releases that cannot read
+//! rows.
 
 use super::customers::split;
 use super::signals::{Naming, step};

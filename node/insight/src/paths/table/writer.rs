@@ -53,7 +53,8 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Returns the activity of one of the table's names. A reserved name has none, and is left out as in a file.
+    /// Returns the activity of one of the table's names. A reserved name has none, and is left out
+    /// as in a file.
     pub fn activity(&mut self, name: usize) -> Option<Activity> {
         if self.activities[name].is_none() {
             self.activities[name] = self.log.activity(&self.names[name]).ok();

@@ -1,7 +1,8 @@
 //! Maps a hook's dropped events again and delivers them.
 //!
-//! An entry is removed only after its events have been sent, and their IDs do not depend on when that happens. An
-//! interrupted or concurrent replay therefore causes duplicates, which have no effect.
+//! An entry is removed only after its events have been sent, and their IDs do not depend on when
+//! that happens. An interrupted or concurrent replay therefore causes duplicates, which have no
+//! effect.
 
 use super::{catalog_change, forecast};
 use crate::hooks::deliver::{Intake, Refusal, decode};

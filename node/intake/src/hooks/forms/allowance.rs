@@ -1,4 +1,5 @@
-//! Counts a form's submissions by email address and by source. The counts are in memory, under hashes.
+//! Counts a form's submissions by email address and by source. The counts are in memory, under
+//! hashes.
 
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
@@ -39,7 +40,8 @@ impl Limit {
         }
     }
 
-    /// Addresses that differ only in a `+tag` or in dots usually reach the same mailbox, so they count together.
+    /// Addresses that differ only in a `+tag` or in dots usually reach the same mailbox, so they
+    /// count together.
     pub fn of_address(hook: &CatalogHook, form: &PublicForm, address: &str) -> Limit {
         let address = normalize(address).unwrap_or_default();
         let (local, domain) = address.split_once('@').unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Keeps an application's notice of a deletion or opt-out from creating a record of someone who wanted to be forgotten.
+//! Keeps an application's notice of a deletion or opt-out from creating a record of someone who
+//! wanted to be forgotten.
 
 use super::{Numbered, Recorder};
 use sojourn_formats::hook::{Items, OptOut, Reason, Skip};
@@ -30,7 +31,8 @@ impl Recorder<'_> {
             let listed = state.listed_form(space, address);
             listed.is_ok_and(|listed| state.is_erased_address(space, &listed))
         });
-        // A journey may handle deletions, and a returning customer's order can carry a copy of their opt-out.
+        // A journey may handle deletions, and a returning customer's order can carry a copy of
+        // their opt-out.
         let view = self.api.catalog.newest();
         let applies = match view.workspace(space) {
             Some(space) if space.names(&signal.r#type) => is_deleted && is_erased,

@@ -13,11 +13,13 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, SuppressionReason};
 use tonic::{Code, Status};
 
-/// How far ahead a sender's clock may be, in microseconds. Consent from the future would beat every opt-out until then.
+/// How far ahead a sender's clock may be, in microseconds. Consent from the future would beat every
+/// opt-out until then.
 const CLOCK_SKEW: i64 = 5_000_000;
 
 impl Recorder<'_> {
-    /// Applies the consent in a request's events. Unlike an opt-out, it is retried only by its sender.
+    /// Applies the consent in a request's events. Unlike an opt-out, it is retried only by its
+    /// sender.
     pub async fn resubscribe(&mut self, items: &Items, now: i64) {
         for (index, item) in items.items.iter().enumerate() {
             let Ok(event) = &item.event else { continue };
@@ -39,7 +41,8 @@ impl Recorder<'_> {
         }
     }
 
-    /// Whether an erasure has kept an older opt-out for this key, and the consent is for an address that is or was theirs.
+    /// Whether an erasure has kept an older opt-out for this key, and the consent is for an address
+    /// that is or was theirs.
     fn answers_erased_opt_out(
         &self,
         key: &v1::Identifier,

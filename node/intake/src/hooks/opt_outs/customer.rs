@@ -35,7 +35,8 @@ pub(super) fn true_since(record: &Record, name: &str) -> Option<i64> {
     (*value == Kind::Bool(true)).then_some(time)
 }
 
-/// Whether the customer gave explicit consent after this opt-out. Consent that is dated in the future does not count.
+/// Whether the customer gave explicit consent after this opt-out. Consent that is dated in the
+/// future does not count.
 fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
     opt_out.reason == Reason::Unsubscribed
         && opt_out.channel == Some(EMAIL)
@@ -123,7 +124,8 @@ impl Recorder<'_> {
         }
     }
 
-    /// Applies an opt-out to the existing customers with these keys. Returns the addresses to list, if they have any.
+    /// Applies an opt-out to the existing customers with these keys. Returns the addresses to list,
+    /// if they have any.
     pub(super) async fn apply_to(
         &self,
         keys: &[v1::Identifier],
@@ -139,7 +141,8 @@ impl Recorder<'_> {
                 found.get_or_insert_default();
                 continue;
             }
-            // Without an address, only the record can keep the later time, which must outlast consent that arrives late.
+            // Without an address, only the record can keep the later time, which must outlast
+            // consent that arrives late.
             let is_new = true_since(&record, UNSUBSCRIBED)
                 .is_none_or(|since| opt_out.address.is_none() && Some(since) < opt_out.time);
             if unsubscribes && is_new {
@@ -154,7 +157,8 @@ impl Recorder<'_> {
         Ok(found)
     }
 
-    /// Applies an opt-out to its customer. Returns the further addresses to list, or `None` if it still needs one.
+    /// Applies an opt-out to its customer. Returns the further addresses to list, or `None` if it
+    /// still needs one.
     pub(super) async fn apply(&self, opt_out: &OptOut) -> Result<Option<Vec<String>>, Status> {
         let keys = opt_out.identifiers.as_slice();
         if opt_out.is_in_signal {
@@ -175,8 +179,8 @@ impl Recorder<'_> {
         self.apply_to(keys, opt_out).await
     }
 
-    /// Applies an opt-out to the customers who carry one of its identifiers without being linked to it, and returns their
-    /// addresses. Returns `None` if the search did not finish by `until`.
+    /// Applies an opt-out to the customers who carry one of its identifiers without being linked to
+    /// it, and returns their addresses. Returns `None` if the search did not finish by `until`.
     pub(super) async fn search(
         &self,
         until: Option<Instant>,

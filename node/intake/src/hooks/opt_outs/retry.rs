@@ -1,7 +1,8 @@
-//! Retries the opt-outs that a request could not record, because some senders never deliver an event twice.
+//! Retries the opt-outs that a request could not record, because some senders never deliver an
+//! event twice.
 //!
-//! The backlog does not survive a restart, so a request that adds to it is not acknowledged. A later delivery of the
-//! request can be, if it records the opt-outs itself.
+//! The backlog does not survive a restart, so a request that adds to it is not acknowledged. A
+//! later delivery of the request can be, if it records the opt-outs itself.
 
 use super::{Numbered, Recorder, searched};
 use crate::hooks::HooksService;
@@ -28,7 +29,8 @@ struct Waiting {
 #[derive(Clone, Default)]
 pub struct Backlog(Arc<Mutex<Waiting>>);
 
-/// Opt-outs that are being recorded. Any that are left when this is dropped join the backlog, even if the sender hung up.
+/// Opt-outs that are being recorded. Any that are left when this is dropped join the backlog, even
+/// if the sender hung up.
 pub struct Unrecorded<'a> {
     pub backlog: &'a Backlog,
     pub hook: &'a CatalogHook,
@@ -36,7 +38,8 @@ pub struct Unrecorded<'a> {
 }
 
 impl Unrecorded<'_> {
-    /// Makes one attempt while the sender waits. Searches that take too long continue in the backlog.
+    /// Makes one attempt while the sender waits. Searches that take too long continue in the
+    /// backlog.
     pub(in crate::hooks) async fn record(mut self, recorder: &mut Recorder<'_>) {
         self.opt_outs = recorder.record(&self.opt_outs, true).await;
     }

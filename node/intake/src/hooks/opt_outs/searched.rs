@@ -1,5 +1,5 @@
-//! Remembers the opt-outs of unacknowledged requests, so that a sender's retry keeps their time and succeeds without
-//! repeating a slow search.
+//! Remembers the opt-outs of unacknowledged requests, so that a sender's retry keeps their time and
+//! succeeds without repeating a slow search.
 //!
 //! Losing an entry loses no opt-out: the retry then starts the search again.
 
@@ -12,7 +12,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A generation ends after this time, or at this many opt-outs and customers. An entry lasts for one or two generations.
+/// A generation ends after this time, or at this many opt-outs and customers. An entry lasts for
+/// one or two generations.
 const GENERATION_TIME: Duration = Duration::from_secs(86_400);
 const GENERATION_SIZE: usize = 100_000;
 
@@ -80,7 +81,8 @@ impl Generations {
     }
 }
 
-/// The opt-outs of the requests that this node has not acknowledged, with the results of their searches.
+/// The opt-outs of the requests that this node has not acknowledged, with the results of their
+/// searches.
 #[derive(Default)]
 pub struct Searched(Mutex<Generations>);
 
@@ -124,7 +126,8 @@ impl Searched {
         self.0.lock().erasures.get(workspace).copied()
     }
 
-    /// Stores a search's result, unless its request was acknowledged or a customer was erased in the meantime.
+    /// Stores a search's result, unless its request was acknowledged or a customer was erased in
+    /// the meantime.
     pub(super) fn finish(&self, key: Key, erasures: Option<u64>, found: Vec<Identifier>) {
         let mut all = self.0.lock();
         if all.erasures.get(&key.0).copied() == erasures
@@ -135,7 +138,8 @@ impl Searched {
         }
     }
 
-    /// Forgets an opt-out once its request is acknowledged, because an identical request would then be a new one.
+    /// Forgets an opt-out once its request is acknowledged, because an identical request would then
+    /// be a new one.
     pub(in crate::hooks) fn remove(&self, hook: &CatalogHook, opt_out: &OptOut) {
         let key = key(hook, opt_out);
         self.0.lock().take(&key);
@@ -146,7 +150,8 @@ impl Searched {
         self.0.lock().expire();
     }
 
-    /// Forgets the results of a workspace's searches, which may name a customer who has been erased.
+    /// Forgets the results of a workspace's searches, which may name a customer who has been
+    /// erased.
     pub(in crate::hooks) fn erase(&self, workspace: &str) {
         let mut all = self.0.lock();
         *all.erasures.entry(workspace.to_owned()).or_default() += 1;

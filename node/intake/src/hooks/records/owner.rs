@@ -1,5 +1,5 @@
-//! Changes a hook's data on the catalog's owner. Records are looked up there too, because another node's copy of the
-//! catalog may not know yet that a record has changed hands.
+//! Changes a hook's data on the catalog's owner. Records are looked up there too, because another
+//! node's copy of the catalog may not know yet that a record has changed hands.
 
 use crate::hooks::HooksService;
 use crate::limits;
@@ -24,8 +24,8 @@ impl Rpc for Route {
     type Response = HookRoutes;
 }
 
-/// Applies a change, and returns a route for each event of its `wait`. Only those without a route are stored. Its own
-/// links do not count for these routes.
+/// Applies a change, and returns a route for each event of its `wait`. Only those without a route
+/// are stored. Its own links do not count for these routes.
 pub(in crate::hooks) async fn exchange(
     api: &HooksService,
     change: &HookDataChange,

@@ -1,7 +1,8 @@
-//! Delivers waiting events once their record has a customer, and expires old data. It runs on the catalog's owner.
+//! Delivers waiting events once their record has a customer, and expires old data. It runs on the
+//! catalog's owner.
 //!
-//! An event is removed only after it has been sent. If the owner fails in between, the next one sends it again, and its ID
-//! makes that a duplicate.
+//! An event is removed only after it has been sent. If the owner fails in between, the next one
+//! sends it again, and its ID makes that a duplicate.
 
 use super::Routed;
 use crate::hooks::HooksService;

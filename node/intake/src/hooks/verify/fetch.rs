@@ -17,7 +17,8 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
 const RESPONSE_BYTES: usize = 64 << 10;
 /// URLs in a cache.
 const URLS: usize = 256;
-/// URLs in one directory that may be pending or failing. An SNS message chooses its certificate's name before it is verified.
+/// URLs in one directory that may be pending or failing. An SNS message chooses its certificate's
+/// name before it is verified.
 const UNRESOLVED: usize = 2;
 
 struct KeySet<K> {

@@ -9,7 +9,8 @@ use sojourn_engine::access::jws::Jwt;
 /// How far a token's `nbf` may be in the future, in seconds.
 const START_SKEW: f64 = 60.0;
 
-/// The keys that may have signed a token. They decide the algorithm, which the token's header must match.
+/// The keys that may have signed a token. They decide the algorithm, which the token's header must
+/// match.
 pub(super) enum Keys<'a> {
     /// The URL of a key set, for RS256 and ES256.
     Published(&'a str),

@@ -29,7 +29,8 @@ impl Kind {
     }
 }
 
-/// The keys of one kind in a text, in the form that `ring` takes. During a rotation, it may have both PEM blocks and bare keys.
+/// The keys of one kind in a text, in the form that `ring` takes. During a rotation, it may have
+/// both PEM blocks and bare keys.
 pub(super) fn parse(text: &str, kind: Kind) -> Vec<Vec<u8>> {
     let (blocks, rest) = pasted_keys::read(text);
     blocks

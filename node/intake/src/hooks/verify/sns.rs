@@ -1,7 +1,8 @@
 //! Verifies Amazon SNS messages, and confirms subscriptions.
 //!
-//! A message names its own certificate, so the URL is what makes the key trustworthy. Nothing is ever fetched from a host
-//! that a request chooses: both URLs must belong to the service of a topic that the document lists.
+//! A message names its own certificate, so the URL is what makes the key trustworthy. Nothing is
+//! ever fetched from a host that a request chooses: both URLs must belong to the service of a topic
+//! that the document lists.
 
 use super::fetch::{self, Fetcher};
 use super::public_key::{self, Kind};

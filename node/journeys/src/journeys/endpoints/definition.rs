@@ -71,7 +71,8 @@ pub async fn prepare(
     let stored =
         workspace.and_then(|w| w.endpoints.get(&endpoint.name)).cloned().unwrap_or_default();
     let before = workspace.and_then(|w| w.definitions.get(&endpoint.name));
-    // Older scripts know nothing of definitions, and must not strip an endpoint of its authentication.
+    // Older scripts know nothing of definitions, and must not strip an endpoint of its
+    // authentication.
     if endpoint.definition.is_empty() {
         endpoint.definition.clone_from(&stored.definition);
     } else if endpoint.definition.trim() == NO_DEFINITION {

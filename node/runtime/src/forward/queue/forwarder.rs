@@ -1,5 +1,5 @@
-//! Drives the queues: tracks each shard's owner, sends the signals that are ready, collects responses and expires
-//! signals that have waited too long.
+//! Drives the queues: tracks each shard's owner, sends the signals that are ready, collects
+//! responses and expires signals that have waited too long.
 
 use super::{Event, ForwardQueue, Handed, Item, RETRY_AFTER, submit_here};
 use crate::errors::{self, Moved, NOT_OWNER};
@@ -347,7 +347,8 @@ impl Forwarder {
             .shards
             .local(shard)
             .is_some_and(|shard| shard.customers.is_left_behind(customer));
-        // Requests that were left behind are returned just before the flag clears, so they may still be in the channel.
+        // Requests that were left behind are returned just before the flag clears, so they may
+        // still be in the channel.
         if left_behind || queue.left_behind {
             queue.left_behind = left_behind;
             queue.pause = again;

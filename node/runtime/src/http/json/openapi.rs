@@ -13,7 +13,8 @@ const DESCRIPTION: &str = "Every operation is a POST with a JSON body. Times are
 
 pub fn document(operations: &Operations) -> Value {
     let mut schemas = Schemas::default();
-    // Requests come first, because a message that is also used in responses must not require more of a caller.
+    // Requests come first, because a message that is also used in responses must not require more
+    // of a caller.
     for operation in operations.all() {
         schemas.message(&operation.method.input());
     }
@@ -135,7 +136,8 @@ impl Schemas {
         json!({ "$ref": format!("#/components/schemas/{name}") })
     }
 
-    /// A response includes zeros and empty lists, so it can omit only the fields that have presence.
+    /// A response includes zeros and empty lists, so it can omit only the fields that have
+    /// presence.
     fn is_required(&self, field: &FieldDescriptor) -> bool {
         required::is_listed(field) || (self.in_responses && !field.supports_presence())
     }

@@ -1,7 +1,7 @@
 //! Converts a JSON request to protobuf, naming the field of any mistake.
 //!
-//! Each level is parsed only as far as its own keys. Embedded JSON, such as a signal's data, thus reaches the RPC exactly as
-//! it was sent, and list items are counted before they are built.
+//! Each level is parsed only as far as its own keys. Embedded JSON, such as a signal's data, thus
+//! reaches the RPC exactly as it was sent, and list items are counted before they are built.
 
 use super::schema;
 use crate::errors;

@@ -2,7 +2,8 @@
 
 use prost_reflect::FieldDescriptor;
 
-/// The fields that a caller must always give, and the objects that a response always has, by message.
+/// The fields that a caller must always give, and the objects that a response always has, by
+/// message.
 ///
 /// This table only describes the API. Each RPC validates its own request.
 #[rustfmt::skip]

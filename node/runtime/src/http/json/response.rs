@@ -73,7 +73,8 @@ impl Serialize for Field<'_> {
             Value::Message(message) => Message(message).serialize(serializer),
             Value::List(items) => serializer.collect_seq(items.iter().map(|i| Field(field, i))),
             Value::EnumNumber(number) => {
-                // During an upgrade, a newer owner can return a value that this node has no name for.
+                // During an upgrade, a newer owner can return a value that this node has no name
+                // for.
                 match field.kind().as_enum().and_then(|e| e.get_value(*number)) {
                     Some(value) => value.name().serialize(serializer),
                     None => serializer.collect_str(number),

@@ -34,7 +34,8 @@ pub struct Operation {
     pub method: MethodDescriptor,
 }
 
-/// The operations of the JSON API. They are worked out on first use, because decoding the descriptors takes time and memory.
+/// The operations of the JSON API. They are worked out on first use, because decoding the
+/// descriptors takes time and memory.
 pub struct Operations {
     rules: Vec<(&'static str, Rule)>,
     by_path: OnceLock<BTreeMap<String, Operation>>,

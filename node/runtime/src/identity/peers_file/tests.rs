@@ -1,5 +1,5 @@
-//! Starts, copies and restores folders at random, and checks that the recorded starts expose exactly those that have lost
-//! writes.
+//! Starts, copies and restores folders at random, and checks that the recorded starts expose
+//! exactly those that have lost writes.
 
 use crate::identity::peers_file::{add_start, continues};
 use sojourn_cluster::sim::Dice;

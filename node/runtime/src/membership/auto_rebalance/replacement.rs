@@ -19,7 +19,8 @@ fn holds_replicas(cluster: &ClusterState, node: NodeId) -> bool {
 
 /// Returns the node that joined at the address of `old`, usually after `old` lost its disk.
 ///
-/// Nodes can swap addresses when they restart, so one that has replicas counts only if it alone shares the name of `old`.
+/// Nodes can swap addresses when they restart, so one that has replicas counts only if it alone
+/// shares the name of `old`.
 fn successor<'a>(cluster: &'a ClusterState, old: &CatalogNode) -> Option<&'a CatalogNode> {
     // By default, all nodes on one machine have the same name.
     let namesakes = cluster.present().filter(|n| n.id != old.id && n.name == old.name).count();
@@ -34,9 +35,11 @@ pub(crate) fn shares_address(old: &CatalogNode, new: &CatalogNode) -> bool {
     new.id > old.id && !old.peer.is_empty() && new.peer == old.peer
 }
 
-/// Postpones replacements after a shard has lost its majority, because nodes that left together tend to return together.
+/// Postpones replacements after a shard has lost its majority, because nodes that left together
+/// tend to return together.
 ///
-/// The delay is no longer than the outage, so brief restarts of one node cannot keep a dead one in the cluster.
+/// The delay is no longer than the outage, so brief restarts of one node cannot keep a dead one in
+/// the cluster.
 #[derive(Default)]
 pub(super) struct Grace {
     outage_since: Option<Instant>,
@@ -64,8 +67,8 @@ impl Grace {
     }
 }
 
-/// Returns the nodes to remove and the reason for each. They go in one change, because a plan without one of them could
-/// give replicas to another.
+/// Returns the nodes to remove and the reason for each. They go in one change, because a plan
+/// without one of them could give replicas to another.
 ///
 /// `away` has the unreachable nodes that may be replaced, and whether each has used up its time.
 pub(super) fn to_remove(

@@ -84,7 +84,8 @@ fn nodes_on_one_machine_can_swap_ports() {
 
 #[test]
 fn only_a_newcomer_at_the_same_address_shortens_the_delay() {
-    // The node at node 1's address, whether each unreachable node is overdue, and the nodes to remove.
+    // The node at node 1's address, whether each unreachable node is overdue, and the nodes to
+    // remove.
     for (at_address, away, expected) in [
         (1, vec![(1, false)], vec![]),
         (1, vec![(1, true), (5, true)], vec![1, 5]),

@@ -1,4 +1,5 @@
-//! The file in which a node remembers its last confirmed time: that time, the machine's uptime, and its boot ID.
+//! The file in which a node remembers its last confirmed time: that time, the machine's uptime, and
+//! its boot ID.
 
 use sojourn_engine::clock::trust::Remembered;
 use sojourn_journey::data::time::{Span, Time};
@@ -12,7 +13,8 @@ fn boot_id() -> String {
     text.unwrap_or_default().trim().to_owned()
 }
 
-/// Returns `None` if the file is missing or damaged. The node then confirms its time as a new one does.
+/// Returns `None` if the file is missing or damaged. The node then confirms its time as a new one
+/// does.
 pub(super) fn read(dir: &Path) -> Option<Remembered> {
     let text = std::fs::read_to_string(dir.join(NAME)).ok()?;
     let mut words = text.split_whitespace();

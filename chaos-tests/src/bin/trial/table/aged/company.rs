@@ -1,4 +1,5 @@
-//! The customers of the aged workspace, with their history and live traffic. Both are seeded, so every build gets the same.
+//! The customers of the aged workspace, with their history and live traffic. Both are seeded, so
+//! every build gets the same.
 
 use anyhow::Result;
 use jiff::{SignedDuration, Timestamp};
@@ -17,7 +18,8 @@ const CONTACT: &str = "crm.contact.updated";
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 
-/// A customer tries each funnel in turn. A step has a signal type, a probability and a maximum delay in seconds.
+/// A customer tries each funnel in turn. A step has a signal type, a probability and a maximum
+/// delay in seconds.
 const FUNNELS: [&[(&str, f64, i64)]; 5] = [
     &[(VIEW, 1.0, HOUR), (VIEW, 0.75, HOUR)],
     &[(CART, 0.6, HOUR), (ORDER, 0.5, 2 * HOUR)],

@@ -1,4 +1,5 @@
-//! Times the console's queries until their results are complete, and checks those that are known in advance.
+//! Times the console's queries until their results are complete, and checks those that are known in
+//! advance.
 
 use super::{Figures, company, send};
 use crate::machine::cpu;

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-/// While the workspace is filled, idle customers are evicted after this many seconds instead of a week.
+/// While the workspace is filled, idle customers are evicted after this many seconds instead of a
+/// week.
 const IDLE_SECONDS: u64 = 10;
 /// The minimum rate at which a shard checks customers for eviction.
 const CHECKED_PER_SECOND: u64 = 1_000;
@@ -53,7 +54,8 @@ async fn fill(setup: &Setup, customers: u64) -> Result<Server> {
     let mut server = Server::new(setup.clone().env("SOJOURN_LIMITS__DEDUP_SECONDS", &window))?;
     install_demo(setup, &server.data()).await?;
     server.again().await?;
-    // A node computes saved dashboards when it starts, which would hide the cost of their first load.
+    // A node computes saved dashboards when it starts, which would hide the cost of their first
+    // load.
     server.commands().ends(0, &["dashboard", "delete", "sales"]).await?;
     let signals: f64 = send(&server, company::history(customers)).await?.iter().sum();
     eprintln!("Imported {signals} signals; waiting for idle customers to be evicted");

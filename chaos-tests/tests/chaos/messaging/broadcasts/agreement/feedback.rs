@@ -1,4 +1,5 @@
-//! An email provider's bounce report is recorded once, against the right email, before it is acknowledged.
+//! An email provider's bounce report is recorded once, against the right email, before it is
+//! acknowledged.
 
 use super::world::{World, agrees, column};
 use super::{SEND, address, run, set};

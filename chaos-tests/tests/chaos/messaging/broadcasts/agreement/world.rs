@@ -1,4 +1,5 @@
-//! A test server with a mail relay, an email provider's hook and two event streams, and helpers that query its messages.
+//! A test server with a mail relay, an email provider's hook and two event streams, and helpers
+//! that query its messages.
 
 use super::super::{WITHIN, address, run, set, setup, shop};
 use crate::customers::merges::{link_identifiers, signal};
@@ -129,7 +130,8 @@ impl World {
         .await
     }
 
-    /// Posts an email provider's report, such as a bounce, for member `n`. `keys` is extra YAML for the hook's definition.
+    /// Posts an email provider's report, such as a bounce, for member `n`. `keys` is extra YAML for
+    /// the hook's definition.
     pub async fn report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
         self.post(keys, json!({ "to": address(n), "why": why })).await
     }
@@ -220,7 +222,8 @@ impl World {
             .collect())
     }
 
-    /// Adds a member whose address is only an attribute, so that a provider's report has to search for them.
+    /// Adds a member whose address is only an attribute, so that a provider's report has to search
+    /// for them.
     pub async fn add(&self, n: usize) -> Result<()> {
         set(&self.shop.client, &key(n), json!({ "plan": "pro", "email": address(n) }))
             .await

@@ -1,4 +1,5 @@
-//! The filters `money` and `number`. The reader's language decides how an amount is written, but never its currency.
+//! The filters `money` and `number`. The reader's language decides how an amount is written, but
+//! never its currency.
 
 use super::locale::Locale;
 use super::{Arguments, Filtered, math, string};
@@ -45,7 +46,8 @@ pub(super) fn money(a: &Arguments<'_>) -> Filtered {
     string(with_symbol(sign, &digits, &code, locale))
 }
 
-/// Writes a number as `money` does for an English reader, but with these decimals. `currency` may be empty.
+/// Writes a number as `money` does for an English reader, but with these decimals. `currency` may
+/// be empty.
 pub fn english(value: f64, decimals: u8, currency: &str) -> String {
     let written = write(&Value::Double(value), Some(decimals), Locale::ENGLISH);
     let (sign, digits) = written.unwrap_or_else(|_| ("", format!("{value:e}")));
@@ -96,7 +98,8 @@ fn write(
     decimals: Option<u8>,
     locale: Locale,
 ) -> Result<(&'static str, String), String> {
-    // Unlike in arithmetic, non-numeric values do not count as 0: nobody should be quoted a price of 0.00 by mistake.
+    // Unlike in arithmetic, non-numeric values do not count as 0: nobody should be quoted a price
+    // of 0.00 by mistake.
     let number = values::parse_number(values::text(value).trim());
     let number =
         number.ok_or_else(|| format!("needs a number such as 1234.5, found {}", value.kind()))?;

@@ -47,7 +47,8 @@ pub(super) fn date(a: &Arguments<'_>) -> Filtered {
     }
     let time = match read(a, &zone) {
         Some(time) => Timestamp::from_microsecond(time.0).ok(),
-        // An integer that is not a valid time is an error, because printing it unchanged would mean nothing to the reader.
+        // An integer that is not a valid time is an error, because printing it unchanged would mean
+        // nothing to the reader.
         None if matches!(reading::number(value), Some(Value::Int(_))) => None,
         None => return Ok(value.clone()),
     };
@@ -64,8 +65,9 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
         Value::Timestamp(_) => return None,
         _ => reading::date(value, &TimeZone::UTC).ok()?,
     };
-    // A timestamp at midnight counts as a plain date only if it comes from the customer's attributes, which often store dates
-    // that way. In a signal's data, midnight UTC may be a real time, such as an evening appointment in America.
+    // A timestamp at midnight counts as a plain date only if it comes from the customer's
+    // attributes, which often store dates that way. In a signal's data, midnight UTC may be a real
+    // time, such as an evening appointment in America.
     let mut sources = a.input.origin.read.iter().filter_map(|index| a.expressions.get(*index));
     let may_be_day = date.instant.is_some() && sources.all(|source| source.uses("customer"));
     let day = date.day().filter(|_| !date.has_time || may_be_day)?;
@@ -74,7 +76,8 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
         let zone = TimeZone::fixed(Offset::from_hours(-unit).ok()?);
         strftime(&time.to_zoned(zone).ok()?, format, locale).ok()
     };
-    // If changing the time, the zone and any missing year leaves the output unchanged, the format uses none of them.
+    // If changing the time, the zone and any missing year leaves the output unchanged, the format
+    // uses none of them.
     let year = day.year() + if date.has_year { 0 } else { 4 };
     let changed = print(day.with().year(year).build().ok()?, 13)?;
     print(day, 0).filter(|text| *text == changed)

@@ -127,7 +127,8 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
 fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
     let mut spliced = Vec::new();
     let mut edits = edits.into_iter().peekable();
-    // Offsets in the whole text: where the part starts, and how far the text has been copied or replaced.
+    // Offsets in the whole text: where the part starts, and how far the text has been copied or
+    // replaced.
     let mut start = 0;
     let mut done = 0;
     for mut part in parts {

@@ -61,8 +61,8 @@ fn collect<'v>(items: impl IntoIterator<Item = &'v Value>) -> Filtered {
     Ok(Value::List(items.into_iter().cloned().collect()))
 }
 
-/// A property as Liquid reads it: a key of a map, a part of a text, or a bit of a whole number. `None` if the item can
-/// have no properties, which makes most filters return `nil`.
+/// A property as Liquid reads it: a key of a map, a part of a text, or a bit of a whole number.
+/// `None` if the item can have no properties, which makes most filters return `nil`.
 fn property<'v>(item: &'v Value, name: &'v Value) -> Result<Option<&'v Value>, String> {
     Ok(Some(match (item, name) {
         (Value::Map(map), Value::String(key)) => map.get(key).unwrap_or(&Value::Null),

@@ -1,4 +1,5 @@
-//! The conventions of a language and region. The data is compiled in, so that every node formats alike.
+//! The conventions of a language and region. The data is compiled in, so that every node formats
+//! alike.
 
 use super::Arguments;
 use crate::language::template::language;
@@ -80,7 +81,8 @@ impl Locale {
         regions.chain(main).chain([namesake.as_str()]).find_map(id).map(Locale)
     }
 
-    /// The formats of a date with the month's name, without and with the weekday. The library has only numeric ones.
+    /// The formats of a date with the month's name, without and with the weekday. The library has
+    /// only numeric ones.
     pub fn long_date_formats(self) -> [&'static str; 2] {
         if matches!(self.0, Id::en_US | Id::en_CA | Id::en_PH) {
             return ["%B %-d, %Y", "%A, %B %-d, %Y"];

@@ -1,4 +1,5 @@
-//! Filters for numbers. As in Liquid, they compute in decimal, so `19.9 | times: 3` is exactly 59.7.
+//! Filters for numbers. As in Liquid, they compute in decimal, so `19.9 | times: 3` is exactly
+//! 59.7.
 
 use super::{Arguments, Filter, Filtered, filter};
 use crate::data::value::Value;
@@ -115,7 +116,8 @@ fn finite(number: f64) -> Filtered {
     Ok(number.is_finite().then_some(Value::Double(number)).ok_or(TOO_LARGE)?)
 }
 
-/// Applies an operation in exact decimal arithmetic, falling back to floating point (`approximate`) for fractions with too many digits.
+/// Applies an operation in exact decimal arithmetic, falling back to floating point (`approximate`)
+/// for fractions with too many digits.
 fn compute(
     a: &Value,
     b: &Value,

@@ -86,7 +86,8 @@ pub(super) fn capitalize(text: &str) -> String {
     [capital, &more.to_lowercase(), &rest.to_lowercase()].concat()
 }
 
-/// Rejects backslash references such as `\0`, which standard Liquid would replace with parts of the input.
+/// Rejects backslash references such as `\0`, which standard Liquid would replace with parts of the
+/// input.
 pub(super) fn check_replacement(text: &str) -> Result<(), String> {
     let is_reference =
         |pair: &[u8]| matches!(pair, [b'\\', b'0'..=b'9' | b'\\' | b'&' | b'\'' | b'`']);
