@@ -107,7 +107,6 @@ pub mod linking {
 #[cfg(feature = "rules")]
 pub mod size;
 
-// The folders group modules by subject. Code refers to each module by its path at the crate root.
 #[cfg(feature = "rules")]
 pub mod customers;
 pub mod data;
