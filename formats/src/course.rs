@@ -2,7 +2,7 @@
 //! duplicates.
 
 use crate::People;
-use sojourn_sdk::{Identifier, Signal};
+use sojourn_types::{Identifier, Signal};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

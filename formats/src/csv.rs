@@ -16,7 +16,7 @@ use super::whole_numbers::whole_number;
 use super::{OpenError, ReadSettings, Row, RowError, cells, numbers};
 use jiff::Timestamp;
 use sojourn_proto::v1;
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::borrow::Cow;
 use std::collections::VecDeque;
 

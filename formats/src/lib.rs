@@ -71,7 +71,7 @@ pub use unpack::{ReadTimeout, read_until};
 pub use upload::LogUpload;
 pub use values::{fold, squash};
 
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

@@ -12,7 +12,7 @@ use super::values::composed;
 use super::{OpenError, ReadSettings, Row, RowError};
 use fields::Fields;
 use sojourn_paths::read::{Event, Kind, ObjectTypeError, Ocel, Xes, key};
-use sojourn_sdk::{Identifier, Signal};
+use sojourn_types::{Identifier, Signal};
 use std::borrow::Cow;
 use std::collections::HashSet;
 use std::io::{self, BufRead};

@@ -5,7 +5,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use sojourn_journey::data::reading;
-use sojourn_sdk::Identifier;
+use sojourn_types::Identifier;
 
 /// The format of an input file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]

@@ -4,8 +4,8 @@ use super::mapping::{Format, Mapping};
 use super::{Reader, RowError, json, names};
 use serde_json::Value;
 use sojourn_proto::v1;
-use sojourn_sdk::Identifier;
-use sojourn_sdk::internal::kind_of;
+use sojourn_types::Identifier;
+use sojourn_types::internal::kind_of;
 
 /// The extension attribute that identifies the customer, as in `email=ada@example.com`. Without it,
 /// `subject` is used.

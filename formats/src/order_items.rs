@@ -2,7 +2,7 @@
 //! another order.
 
 use crate::values::{fold, squash};
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 

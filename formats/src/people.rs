@@ -3,7 +3,7 @@
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::collections::HashMap;
 
 /// Identifiers that are connected, by appearing in one row or by leading to one customer on a

@@ -2,7 +2,7 @@
 //! one customer.
 
 use super::RowError;
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::collections::BTreeMap;
 
 /// `NA` and `Nil` are not listed, because they can be real names.

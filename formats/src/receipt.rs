@@ -1,7 +1,7 @@
 //! The JSON form of a receipt, which the HTTP routes return and the commands print.
 
 use serde_json::{Value, json};
-use sojourn_sdk::{Fate, Receipt};
+use sojourn_types::{Fate, Receipt};
 
 /// Returns the result of a signal for one execution, such as `{"fate": "moved", "from": …}`.
 pub fn fate_json(fate: Option<&Fate>) -> Value {

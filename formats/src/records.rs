@@ -19,8 +19,8 @@ use jiff::Timestamp;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sojourn_proto::v1;
-use sojourn_sdk::Signal;
-use sojourn_sdk::internal::kind_of;
+use sojourn_types::Signal;
+use sojourn_types::internal::kind_of;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 

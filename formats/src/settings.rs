@@ -9,7 +9,7 @@ use super::unpack::{self, Options};
 use super::{OpenError, Reader, Rows, SignalConsent};
 use bytes::Bytes;
 use sha2::Digest as _;
-use sojourn_sdk::internal::no_break_space;
+use sojourn_types::internal::no_break_space;
 use std::collections::HashSet;
 use std::io::{self, BufRead as _};
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@ use super::{People, Row, RowError};
 use prost::Message as _;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 use std::fs::File;

@@ -4,8 +4,8 @@
 //! client from `with_workspace("*")`.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 use std::time::Duration;
 
 /// How long a new token is valid.

@@ -1,8 +1,8 @@
 //! The `Alerts` service, which reports problems in live journeys.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the alerts that are firing, newest first, optionally followed by recently resolved

@@ -1,9 +1,8 @@
 //! The part of the `Audiences` service that manages saved audiences.
 
 use crate::client::Client;
-use crate::error::Error;
-use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Error, Identifier};
 
 impl Client {
     /// Saves an audience from its YAML definition, unless the same text is saved already. The

@@ -1,8 +1,8 @@
 //! The part of the `Audiences` service that enrols lists of people in journeys.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Parses a CSV file of people on the server, and returns one page of its rows. If the request

@@ -1,10 +1,10 @@
 //! The `Audit` service, which reads the audit trail.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use futures_util::{Stream, StreamExt as _};
 use sojourn_proto::v1::audit_client::AuditClient;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 use tonic::{Response, Status, Streaming};
 
 impl Client {

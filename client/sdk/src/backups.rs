@@ -2,8 +2,8 @@
 //! the order of calls. `sojourn backup` stores the pages in a directory or bucket.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Makes a shard's owner write a checkpoint.

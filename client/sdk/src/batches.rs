@@ -1,11 +1,11 @@
 //! The `Batches` service, which applies one operation to all executions that match a filter.
 
 use crate::client::Client;
-use crate::error::Error;
 use crate::executions::Command;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, batch_operation::Operation};
+use sojourn_types::Error;
 use std::time::{Duration, Instant};
 
 /// The polling interval while following a batch or broadcast.

@@ -2,9 +2,9 @@
 
 use crate::batches::{OUTAGE, POLL};
 use crate::client::{Client, DEADLINE_MAX};
-use crate::error::Error;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 use std::time::Instant;
 
 impl Client {

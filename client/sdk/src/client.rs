@@ -5,16 +5,13 @@ mod builder;
 
 pub use builder::Builder;
 
-use crate::error::{Code, Error};
 use crate::nodes::{Address, Nodes};
 use crate::ordering::Ordering;
 use crate::presence;
-use crate::receipt::{Outcome, Receipt};
 use crate::sender::{
     self,
     signal_queue::{LinkError, QUEUE_BYTES, Submit},
 };
-use crate::signal::{Identifier, Signal};
 use crate::topology;
 use crate::transport::Channel;
 use bytes::Bytes;
@@ -22,6 +19,8 @@ use futures_util::future::BoxFuture;
 use prost::Message as _;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
+use sojourn_types::internal::ErrorExt as _;
+use sojourn_types::{Code, Error, Identifier, Outcome, Receipt, Signal};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -352,7 +351,9 @@ impl Client {
             match error.code() {
                 Code::Unreachable if error.cause().is_empty() => self.nodes.failed(&node),
                 // The node responded, so it is not marked as failed.
-                Code::Unreachable => owner = error.moved().and_then(|to| self.nodes.find(to)),
+                Code::Unreachable => {
+                    owner = error.owner_address().and_then(|to| self.nodes.find(to))
+                }
                 Code::Deadline => {}
                 _ => self.nodes.worked(&node),
             }

@@ -2,8 +2,8 @@
 //! protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 
 /// A requested change to a node, identified by its ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -4,8 +4,8 @@
 //! every function, `server` is one address or several separated by commas, as for
 //! [`Client::connect`](crate::Client::connect).
 
-use crate::error::{Code, Error};
 use serde::{Deserialize, Serialize};
+use sojourn_types::{Code, Error};
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};

@@ -1,11 +1,9 @@
 //! The `Customers` service, which looks up and imports customers.
 
 use crate::client::Client;
-use crate::error::Error;
 use crate::executions::Read;
-use crate::receipt::Outcome;
-use crate::signal::{Identifier, Signal};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Error, Identifier, Outcome, Signal};
 
 impl Client {
     /// Returns a page of the customers whose identifiers or attributes contain every word of

@@ -1,9 +1,9 @@
 //! The `Dashboards` service. docs/measure/analytics.md describes the file format.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Saves a dashboard, given as YAML or JSON. If `expected_revision` is set and differs from the

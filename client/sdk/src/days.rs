@@ -1,8 +1,8 @@
 //! Daily counts of entries, exits and emails.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Counts entries, exits, conversions and emails by calendar day. The request's workspace is

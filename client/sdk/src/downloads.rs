@@ -1,8 +1,8 @@
 //! The `Downloads` service, which authorises and audits downloads of customer lists.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 
 /// Treats `Unsupported` as success, because older servers neither restrict nor record downloads.
 fn started(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error> {

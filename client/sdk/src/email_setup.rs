@@ -1,8 +1,8 @@
 //! The `EmailSetup` service, which manages the cluster's saved email settings.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Returns the email settings in use, without the password.

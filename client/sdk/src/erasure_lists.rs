@@ -1,8 +1,8 @@
 //! The `ErasureLists` service, which erases the customers in a file.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Reads the identifiers in a file. The client's workspace replaces the request's.

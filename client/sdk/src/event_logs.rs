@@ -1,8 +1,8 @@
 //! The `EventLogs` service, which reads uploaded event logs.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Parses an event log on the server, and returns its columns, a mapping and a summary of its

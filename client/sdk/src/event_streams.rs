@@ -2,8 +2,8 @@
 //! endpoints.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the event streams with their status, sorted by name.

@@ -6,15 +6,13 @@ mod commands;
 pub use commands::Command;
 
 use crate::client::Client;
-use crate::error::Error;
 use crate::presence;
-use crate::receipt::Position;
-use crate::signal::Identifier;
 use futures_util::FutureExt as _;
 use futures_util::stream::{self, Stream, StreamExt as _};
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, executions_client::ExecutionsClient};
+use sojourn_types::{Error, Identifier, Position};
 
 /// Selects an execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +79,8 @@ impl Client {
 
 impl Read {
     pub(crate) fn wire(self) -> v1::ReadOptions {
-        v1::ReadOptions { at_least: self.at_least.map(Position::wire), stale: self.stale }
+        let at_least = self.at_least.map(|Position { shard, index }| v1::Position { shard, index });
+        v1::ReadOptions { at_least, stale: self.stale }
     }
 }
 

@@ -2,8 +2,8 @@
 //! messages ([`crate::wire`]).
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's

@@ -1,9 +1,9 @@
 //! The `Exports` service, which exports signals, visits, executions and merges as tables.
 
 use crate::client::Client;
-use crate::error::Error;
 use futures_util::{Stream, stream};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Starts an export of the client's workspace as it is at this moment. With `after`, the

@@ -1,78 +1,14 @@
-//! Imported history: signals that rebuild a customer's state without causing actions.
+//! Ends history imports, and checks that the cluster supports them.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
-use crate::receipt::{Outcome, Receipt};
-use crate::signal::{Identifier, Signal};
-use sojourn_journey::data::reason::Reason;
 use sojourn_journey::feature::Feature;
-use sojourn_proto::v1;
+use sojourn_types::{Code, Error, Identifier, Outcome, Signal};
 use std::sync::atomic::Ordering;
-
-/// Whether a signal is the last in its customer's imported history. See [`Signal::history`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum History {
-    /// More of this customer's history follows. Their overdue timers wait for it.
-    More,
-    /// The customer's history ends here. Their overdue timers fire, without actions, before the
-    /// receipt is returned.
-    Last,
-}
-
-impl Signal {
-    /// Marks the signal as imported history. It is processed as if it had arrived at its own
-    /// [time](Signal::time), and it triggers no actions. Timers that it makes overdue also fire
-    /// without actions. Send each customer's history oldest first.
-    ///
-    /// Sending fails with [`Code::Unsupported`] if the cluster cannot import history yet.
-    ///
-    /// ```
-    /// use sojourn_sdk::{History, Signal};
-    /// let signup = Signal::with_id("web.signup", "2023-0001")
-    ///     .customer("email", "ada@example.com")
-    ///     .time("2023-01-05T10:00:00Z".parse()?)
-    ///     .history(History::Last);
-    /// # Ok::<(), jiff::Error>(())
-    /// ```
-    pub fn history(mut self, place: History) -> Signal {
-        self.wire.set_history(match place {
-            History::More => v1::History::More,
-            History::Last => v1::History::Last,
-        });
-        self
-    }
-
-    /// The request that ends a customer's history. It is not recorded as a signal.
-    #[doc(hidden)]
-    pub fn end_of_history(customer: &Identifier) -> Signal {
-        let mut signal = Signal::new("history.end").customer(&customer.name, &customer.value);
-        signal.wire.set_history(v1::History::End);
-        signal
-    }
-
-    /// The request that wakes a customer's live executions. It is not recorded as a signal.
-    #[doc(hidden)]
-    pub fn wake_after_history(customer: &Identifier) -> Signal {
-        let mut signal = Signal::end_of_history(customer);
-        signal.wire.set_history(v1::History::Wake);
-        signal
-    }
-}
-
-impl Receipt {
-    /// For imported history, the IDs of the customer's live executions that have yet to react to
-    /// it.
-    pub fn awaiting_wake(&self) -> impl Iterator<Item = &str> {
-        self.notes.iter().filter_map(|note| match Reason::of(note) {
-            Reason::AwaitsWake(execution) => Some(execution),
-            _ => None,
-        })
-    }
-}
 
 impl Client {
     /// Ends a customer's history without a further signal, for example because the one marked
-    /// [`History::Last`] was refused. Their overdue timers fire without actions.
+    /// [`History::Last`](crate::History::Last) was refused. Their overdue timers fire without
+    /// actions.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -84,8 +20,9 @@ impl Client {
     }
 
     /// Wakes a customer's live executions after a history import: they react once to the imported
-    /// values, and run any resulting actions. [`Receipt::awaiting_wake`] lists those executions.
-    /// Without this call, they react at their next live signal or timer.
+    /// values, and run any resulting actions.
+    /// [`Receipt::awaiting_wake`](crate::Receipt::awaiting_wake) lists those executions. Without
+    /// this call, they react at their next live signal or timer.
     ///
     /// # Errors
     /// As [`Client::send`].

@@ -1,8 +1,8 @@
 //! The `HookEvents` service, which manages the events that a hook could not deliver.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 /// The maximum number of distinct reasons in the result of a replay.
 const REASONS: usize = 5;

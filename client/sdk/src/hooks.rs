@@ -1,8 +1,8 @@
 //! The `Hooks` service, which manages incoming webhooks.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Creates or updates a hook. Updating keeps its URL.

@@ -1,8 +1,8 @@
 //! Integrations, which connect applications from presets.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the server's built-in presets.

@@ -2,8 +2,8 @@
 //! ([`crate::wire`]).
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 
 /// The effect of deactivating a journey on its active executions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -20,7 +20,6 @@ mod downloads;
 mod email_setup;
 mod endpoint_trials;
 mod erasure_lists;
-mod error;
 mod event_logs;
 mod event_streams;
 mod executions;
@@ -44,18 +43,15 @@ mod pictures;
 mod presence;
 mod privacy;
 mod prove;
-mod receipt;
 mod retention;
 mod secrets;
 mod sender;
 mod sending;
-mod signal;
 mod signal_types;
 mod suppressions;
 mod tasks;
 mod templates;
 mod titles;
-mod toml_errors;
 mod topology;
 mod transport;
 mod unmatched;
@@ -69,18 +65,18 @@ pub use access::TokenLifetime;
 pub use batches::BatchSpec;
 pub use client::{Builder, Client, DEADLINE, DEADLINE_MAX, Pending};
 pub use cluster::{ClusterChange, Control};
-pub use error::{Code, Error, Violation};
 pub use executions::{Command, ExecutionRef, Filter, Read, Watched};
-pub use history::History;
 pub use journeys::Deactivation;
 pub use paths::Paths;
 pub use privacy::EraseOptions;
-pub use receipt::{FATES, Fate, Outcome, Part, Position, Receipt};
 pub use secrets::SecretScope;
 pub use sending::SendingScope;
-pub use signal::{Identifier, Signal};
 /// The protobuf messages of the public services, which queries return.
 pub use sojourn_proto::v1 as wire;
+pub use sojourn_types::{
+    Code, Error, FATES, Fate, History, Identifier, Outcome, Part, Position, Receipt, Signal,
+    Violation,
+};
 pub use unmatched::UnmatchedFilter;
 pub use upgrade::{CheckResult, UpgradeCheck, UpgradeReport, feature_level};
 pub use worker::Worker;
@@ -89,16 +85,14 @@ pub use worker::Worker;
 #[deprecated(note = "renamed to `ClusterChange`")]
 pub type Wish = ClusterChange;
 
-/// Items that the CLI and the file readers share with the SDK. They may change in any release.
+/// Items that the CLI and the server share with the SDK. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::nodes::Address;
     pub use crate::ordering::identity_settings;
-    pub use crate::receipt::strongest;
-    pub use crate::signal::kind_of;
-    pub use crate::toml_errors::no_break_space;
     pub use crate::topology::{place, slice};
     pub use crate::transport::socket::SocketPath;
     pub use crate::transport::{Authorizer, Channel, Transport, private_key_file};
     pub use crate::upgrade::listed;
+    pub use sojourn_types::internal::{kind_of, no_break_space, strongest};
 }

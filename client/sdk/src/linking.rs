@@ -1,10 +1,9 @@
 //! The `Linking` service, which links a person's identifiers to a single customer.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use crate::executions::Command;
-use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error, Identifier};
 
 impl Client {
     /// Turns on identifier linking for the workspace, or changes its settings. A change may append

@@ -1,9 +1,9 @@
 //! The `LoginTests` service: trying out a login provider.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::rpc::logintests;
 use sojourn_proto::v1;
+use sojourn_types::Error;
 
 impl Client {
     /// Starts a test login. Open the returned URL in a browser, then call

@@ -1,9 +1,9 @@
 //! The `Logins` service: the login policy, one-time codes, and password reset by email.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::rpc::logins;
 use sojourn_proto::v1;
+use sojourn_types::Error;
 
 impl Client {
     /// Returns the cluster's login policy.

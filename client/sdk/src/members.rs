@@ -1,9 +1,9 @@
 //! The `Members` service: offboarding, and invitations to people who already have an account.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::rpc::{members, people};
 use sojourn_proto::v1;
+use sojourn_types::Error;
 
 fn named(workspace: &str, person: &str) -> v1::GetPersonRequest {
     v1::GetPersonRequest { workspace: workspace.to_owned(), person: person.to_owned() }

@@ -2,8 +2,8 @@
 
 use crate::batches::BatchSpec;
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl BatchSpec {
     /// A batch that migrates the running executions of a journey. Use `filter` to migrate only some

@@ -1,11 +1,11 @@
 //! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of
 //! recent failures.
 
-use crate::error::{Code, Error};
 use crate::presence::answers;
 use crate::topology::View;
 use crate::transport::{Channel, Transport};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use sojourn_types::{Code, Error};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

@@ -1,10 +1,10 @@
 //! The `Paths` service: path reports and path definitions.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, DefinitionChange};
+use sojourn_types::{Code, Error};
 
 /// The paths that a report covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

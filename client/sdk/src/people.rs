@@ -1,9 +1,9 @@
 //! The `People` service: logins, personal settings, the members of a workspace and login providers.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::rpc::people;
 use sojourn_proto::v1;
+use sojourn_types::Error;
 
 /// Logging in, and the logged-in person's own account.
 impl Client {

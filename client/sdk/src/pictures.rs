@@ -1,8 +1,8 @@
 //! The `Pictures` service, which stores pictures for emails.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Uploads a PNG, JPEG or GIF picture, which emails can then use as `picture:NAME`.

@@ -1,10 +1,9 @@
 //! The `Privacy` service, which exports and erases a customer's data.
 
 use crate::client::Client;
-use crate::error::Error;
 use crate::executions::Command;
-use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Error, Identifier};
 
 /// How a customer is erased.
 #[derive(Clone, Copy, Debug, Default)]

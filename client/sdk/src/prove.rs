@@ -2,8 +2,8 @@
 //! protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Publishes a journey with all options: the expected live version, a note and tests. The

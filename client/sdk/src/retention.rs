@@ -1,8 +1,8 @@
 //! The `Retention` service, which erases inactive customers and deletes old history.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Returns the workspace's retention period and the result of its latest run.

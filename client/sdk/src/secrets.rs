@@ -1,8 +1,8 @@
 //! The `Secrets` service, which stores secrets that cannot be read back.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 /// Selects the workspace's secrets or the cluster's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

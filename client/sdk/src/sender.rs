@@ -6,12 +6,12 @@ mod links;
 mod routes;
 pub(crate) mod signal_queue;
 
-use crate::error::Error;
 use crate::nodes::{Address, Nodes};
 use crate::topology::View;
 use links::{Event, Links};
 use routes::{LinkId, Routes};
 use signal_queue::{LinkError, SignalQueue, Submit};
+use sojourn_types::Error;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 //! Pausing, resuming and discarding outgoing messages.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error};
 
 /// Selects the outgoing messages of one workspace or of the whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! The `SignalCatalogue` service, which describes the signals that a workspace receives.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the signal types and fields that have been received. With a `kind`, returns only that

@@ -1,9 +1,8 @@
 //! The suppression list and customers' consent.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
-use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::{Code, Error, Identifier};
 
 impl Client {
     /// Adds up to 1,000 entries to the suppression list. Invalid addresses are reported in the

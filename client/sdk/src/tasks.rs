@@ -1,9 +1,9 @@
 //! The `Tasks` service, which manages the tasks that journeys assign to people.
 
 use crate::client::Client;
-use crate::error::Error;
 use crate::executions::Command;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists open tasks, earliest due first. A `limit` of 0 means 100. `queue` and `claimed_by`

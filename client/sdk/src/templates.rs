@@ -1,8 +1,8 @@
 //! Email templates, their previews, the inbox, and the contact policy: the `Templates` service.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Creates or replaces a template: a `Subject: …` line, an empty line, and Markdown or HTML

@@ -1,8 +1,8 @@
 //! Display names for signal types.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the display names that path reports use for signal types, sorted by type.

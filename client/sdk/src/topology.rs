@@ -1,7 +1,6 @@
 //! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It
 //! is only a hint: any node forwards a request to the owner, so a stale view costs one extra hop.
 
-use crate::error::{Code, Error};
 use crate::nodes::{Address, Nodes, address};
 use crate::presence;
 use crate::sender::signal_queue::pause;
@@ -9,6 +8,7 @@ use crate::transport::{Channel, Reach, Target};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use sojourn_journey::data::identifier;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
+use sojourn_types::{Code, Error};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::pin::Pin;
 use std::sync::{Arc, Weak};

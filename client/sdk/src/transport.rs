@@ -9,8 +9,9 @@ pub(crate) use tls::TlsFiles;
 pub use tls::private_key_file;
 pub(crate) use token::TokenSetting;
 
-use crate::error::{Code, Error, root_cause};
 use hyper_util::rt::TokioIo;
+use sojourn_types::internal::{ErrorExt as _, root_cause};
+use sojourn_types::{Code, Error};
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
 //! Queries for unmatched signals, which reached an execution but triggered no transition.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 /// A filter for [`Client::unmatched_page`]. Unset fields match everything.
 #[derive(Clone, Debug, Default)]

@@ -1,10 +1,11 @@
 //! Rolling upgrades: checking that a cluster is ready for one, and finishing one.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::node_names::NodeNames;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::internal::ErrorExt as _;
+use sojourn_types::{Code, Error};
 
 /// The age, in microseconds, up to which a backup counts as recent.
 const RECENT_BACKUP: i64 = 24 * 3_600 * 1_000_000;

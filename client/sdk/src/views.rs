@@ -1,8 +1,8 @@
 //! The `Views` service, which manages saved console views.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Saves a console address, such as `/paths#view=flow`, under a name. If the view's current

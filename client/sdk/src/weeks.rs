@@ -1,8 +1,8 @@
 //! Weekly counts of executions.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Counts entries, exits, conversions and deadlines by calendar week. The request's workspace

@@ -1,9 +1,9 @@
 //! A worker that handles `call` actions through the `Workers` service.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, call_result::What};
+use sojourn_types::{Code, Error};
 use std::future::Future;
 use std::time::Duration;
 use tokio::task::JoinSet;

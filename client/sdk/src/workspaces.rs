@@ -1,8 +1,8 @@
 //! The `Workspaces` service. These methods name their workspace, and ignore the client's own.
 
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 impl Client {
     /// Lists the workspaces that the caller has access to, sorted by name.

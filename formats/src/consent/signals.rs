@@ -14,7 +14,7 @@ use serde_json::{Map, Value};
 use sojourn_journey::customers::contact::consent::UNSUBSCRIBED;
 use sojourn_journey::data::phone::Phone;
 use sojourn_proto::v1::{self, ConsentColumn, Suppression, SuppressionReason};
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

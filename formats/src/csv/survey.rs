@@ -4,7 +4,7 @@ use super::CsvRows;
 use crate::header::{Columns, Field, Form};
 use crate::number_columns::{Candidate, NumberColumns, choose};
 use crate::order_items::{OrderItems, order_column};
-use sojourn_sdk::Signal;
+use sojourn_types::Signal;
 
 /// The column of order numbers, unless the mapping has an ID or uses that column for something
 /// else.

@@ -206,7 +206,7 @@ fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
         Some(Value::String(_)) => Err(wrong("empty")),
         Some(Value::Number(number)) => Ok(number.to_string()),
         Some(Value::Null) => Err(wrong("null")),
-        Some(other) => Err(wrong(sojourn_sdk::internal::kind_of(&other))),
+        Some(other) => Err(wrong(sojourn_types::internal::kind_of(&other))),
         None => Err(wrong("missing")),
     }
 }

@@ -9,14 +9,15 @@ use std::process::Command;
 /// The crates of ours that each one may use, including to build and to test. All names but
 /// `chaos-tests` have the prefix `sojourn-`.
 #[rustfmt::skip]
-const ALLOWED: [(&str, &str); 20] = [
+const ALLOWED: [(&str, &str); 21] = [
     ("proto", ""),
     ("journey", ""),
     ("paths", "proto journey"),
     ("cluster", "proto"),
     ("console", ""),
-    ("sdk", "proto journey"),
-    ("formats", "proto journey paths sdk"),
+    ("types", "proto journey"),
+    ("sdk", "proto journey types"),
+    ("formats", "proto journey paths types"),
     ("cli", "proto journey paths sdk formats"),
     ("client", "proto journey paths sdk formats cli"),
     ("engine", "proto journey paths cluster"),
@@ -25,7 +26,7 @@ const ALLOWED: [(&str, &str); 20] = [
     ("node-journeys", "proto journey paths cluster engine formats node-runtime"),
     // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces
     // that a vendor reports to the suppression list.
-    ("node-intake", "proto journey engine sdk formats node-runtime node-journeys node-messaging"),
+    ("node-intake", "proto journey engine types formats node-runtime node-journeys node-messaging"),
     ("node-messaging", "proto journey engine formats node-runtime node-journeys"),
     ("node-insight", "proto journey paths cluster engine formats node-runtime node-journeys"),
     ("node-admin", "proto journey cluster engine sdk formats node-runtime node-journeys"),

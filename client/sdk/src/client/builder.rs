@@ -1,7 +1,6 @@
 //! The client builder, which sets the servers, workspace, deadline and credentials.
 
 use super::{Client, DEADLINE, DEADLINE_MAX};
-use crate::error::{Code, Error};
 use crate::nodes::Nodes;
 use crate::sender::{
     self,
@@ -9,6 +8,7 @@ use crate::sender::{
 };
 use crate::topology;
 use crate::transport::{Reach, TlsFiles, TokenSetting, Transport};
+use sojourn_types::{Code, Error};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::ExecutionRef;
 use crate::client::Client;
-use crate::error::Error;
 use sojourn_proto::{rpc, v1};
+use sojourn_types::Error;
 
 /// The details of a manual operation. Repeating an operation with the same ID has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]

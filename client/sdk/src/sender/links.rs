@@ -4,12 +4,13 @@
 use super::DECODE_MAX;
 use super::routes::LinkId;
 use super::signal_queue::pause;
-use crate::error::{Code, Error, root_cause};
 use crate::nodes::{Address, Nodes};
 use crate::presence;
 use crate::transport::{Channel, Transport};
 use futures_util::{FutureExt as _, StreamExt as _};
 use sojourn_proto::v1::{self, signals_client::SignalsClient};
+use sojourn_types::internal::{ErrorExt as _, root_cause};
+use sojourn_types::{Code, Error};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::task::{Context, Poll};

@@ -7,11 +7,10 @@
 
 use super::lanes::Lanes;
 use super::routes::{LinkId, Routes};
-use crate::error::{Code, Error};
-use crate::receipt::{Outcome, Receipt};
 use crate::topology;
 use prost::Message as _;
 use sojourn_proto::v1;
+use sojourn_types::{Code, Error, Outcome, Receipt};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
 use std::hash::{BuildHasher as _, RandomState};

@@ -47,7 +47,9 @@ impl SocketPath {
 }
 
 #[cfg(unix)]
-pub(super) async fn connect(path: &Path) -> Result<tokio::net::UnixStream, crate::error::Advice> {
+pub(super) async fn connect(
+    path: &Path,
+) -> Result<tokio::net::UnixStream, sojourn_types::internal::Advice> {
     let connected = async {
         let short = SocketPath::new(path)?;
         tokio::net::UnixStream::connect(short.path()).await
@@ -57,7 +59,7 @@ pub(super) async fn connect(path: &Path) -> Result<tokio::net::UnixStream, crate
             io::ErrorKind::PermissionDenied => "run this as root or as the user that runs the node",
             _ => "check that a node is running with this data directory",
         };
-        crate::error::Advice(format!("{error}; {advice}"))
+        sojourn_types::internal::Advice(format!("{error}; {advice}"))
     })
 }
 

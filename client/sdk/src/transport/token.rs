@@ -2,7 +2,7 @@
 
 use super::variable;
 use crate::credentials;
-use crate::error::{Code, Error};
+use sojourn_types::{Code, Error};
 use std::fmt;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};

@@ -135,7 +135,7 @@ pub fn item(result: v1::ItemResult) -> Item {
             return Item {
                 code: StatusCode::OK,
                 retry_after: None,
-                body: receipt_json(&sojourn_sdk::Receipt::of_wire(receipt)),
+                body: receipt_json(&sojourn_types::Receipt::of_wire(receipt)),
             };
         }
         Some(v1::item_result::Result::Error(error)) => error,

@@ -47,7 +47,7 @@ impl Code {
         }
     }
 
-    pub(crate) fn of(code: tonic::Code) -> Code {
+    fn from_grpc(code: tonic::Code) -> Code {
         use tonic::Code as C;
         match code {
             C::InvalidArgument | C::OutOfRange => Code::Invalid,
@@ -82,7 +82,7 @@ impl fmt::Display for Violation {
 /// A failed request.
 ///
 /// ```
-/// use sojourn_sdk::{Code, Error};
+/// # use sojourn_types::{Code, Error};
 /// let error = Error::new(Code::Unreachable, "no server answers at http://127.0.0.1:7410");
 /// assert!(error.is_retryable() && !error.is_unknown());
 /// ```
@@ -181,34 +181,12 @@ impl Error {
         self
     }
 
-    pub(crate) fn with_message(mut self, message: impl Into<String>) -> Error {
-        self.message = message.into();
-        self
-    }
-
-    /// The error for a connection that failed or fell silent.
-    pub(crate) fn no_answer(reason: &str) -> Error {
-        Error {
-            routing: Some(Routing::NoAnswer(reason.into())),
-            ..Error::new(Code::Unreachable, format!("no server answers: {reason}"))
-        }
-    }
-
-    /// Adds the server's address to an error from [`Error::no_answer`]. Other errors are unchanged.
-    pub(crate) fn at_server(mut self, address: &str) -> Error {
-        if let Some(Routing::NoAnswer(reason)) = &self.routing {
-            self.message = format!("no server answers at {address}: {reason}");
-            self.routing = None;
-        }
-        self
-    }
-
     /// Converts the error for one signal in a batch or stream.
     #[doc(hidden)]
     pub fn of_item(item: &v1::ItemError) -> Error {
         let code = tonic::Code::from_i32(item.code);
         Error {
-            code: Code::of(code),
+            code: Code::from_grpc(code),
             message: item.message.clone(),
             cause: item.cause.clone(),
             violations: item
@@ -226,18 +204,10 @@ impl Error {
         }
     }
 
-    /// Returns the address to retry at, if the server named one.
-    pub(crate) fn moved(&self) -> Option<&str> {
-        match &self.routing {
-            Some(Routing::Moved(address)) => Some(address),
-            _ => None,
-        }
-    }
-
     /// Converts a gRPC status, and determines whether the server may have processed the request.
     #[doc(hidden)]
     pub fn of_status(status: &tonic::Status) -> Error {
-        let mut error = Error::new(Code::of(status.code()), message(status));
+        let mut error = Error::new(Code::from_grpc(status.code()), message(status));
         if let Some(bad) = status.get_details_bad_request() {
             error.violations = bad
                 .field_violations
@@ -268,6 +238,51 @@ impl Error {
     }
 }
 
+/// The methods of [`Error`] that only the SDK itself uses. A trait keeps them out of its public
+/// API.
+pub trait ErrorExt {
+    /// The error for a connection that failed or fell silent.
+    fn no_answer(reason: &str) -> Error;
+
+    /// Replaces the message.
+    fn with_message(self, message: impl Into<String>) -> Error;
+
+    /// Adds the server's address to an error from [`Self::no_answer`]. Other errors are unchanged.
+    fn at_server(self, address: &str) -> Error;
+
+    /// Returns the address to retry at, if the server named one.
+    fn owner_address(&self) -> Option<&str>;
+}
+
+impl ErrorExt for Error {
+    fn no_answer(reason: &str) -> Error {
+        Error {
+            routing: Some(Routing::NoAnswer(reason.into())),
+            ..Error::new(Code::Unreachable, format!("no server answers: {reason}"))
+        }
+    }
+
+    fn with_message(mut self, message: impl Into<String>) -> Error {
+        self.message = message.into();
+        self
+    }
+
+    fn at_server(mut self, address: &str) -> Error {
+        if let Some(Routing::NoAnswer(reason)) = &self.routing {
+            self.message = format!("no server answers at {address}: {reason}");
+            self.routing = None;
+        }
+        self
+    }
+
+    fn owner_address(&self) -> Option<&str> {
+        match &self.routing {
+            Some(Routing::Moved(address)) => Some(address),
+            _ => None,
+        }
+    }
+}
+
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
@@ -286,12 +301,12 @@ impl std::error::Error for Error {}
 /// usually comes from the wrong port of a node.
 fn message(status: &tonic::Status) -> String {
     let message = status.message();
-    let whose = "is this the address where a node serves gRPC to clients (`--listen`)?";
+    let hint = "is this the address where a node serves gRPC to clients (`--listen`)?";
     if message.starts_with("grpc-status header missing") {
-        format!("the service at this address does not speak gRPC; {whose}")
+        format!("the service at this address does not speak gRPC; {hint}")
     } else if message.is_empty() && status.code() == tonic::Code::Unimplemented {
         format!(
-            "the service at this address does not know this call; {whose} If so, it runs a different version"
+            "the service at this address does not know this call; {hint} If so, it runs a different version"
         )
     } else {
         message.to_owned()
@@ -317,7 +332,7 @@ fn is_connect_error(status: &tonic::Status) -> bool {
 }
 
 /// Returns the innermost error in a chain, which is usually the most actionable.
-pub(crate) fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
+pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
     let mut last = error;
     while let Some(source) = last.source() {
         last = source;
@@ -330,7 +345,7 @@ pub(crate) fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
 
 /// A connection error that this library has already worded for users.
 #[derive(Debug)]
-pub(crate) struct Advice(pub String);
+pub struct Advice(pub String);
 
 impl fmt::Display for Advice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -19,10 +19,6 @@ impl Position {
     pub fn of_wire(wire: Option<v1::Position>) -> Option<Position> {
         wire.map(|p| Position { shard: p.shard, index: p.index })
     }
-
-    pub(crate) fn wire(self) -> v1::Position {
-        v1::Position { shard: self.shard, index: self.index }
-    }
 }
 
 impl std::fmt::Display for Position {

@@ -58,13 +58,13 @@ impl std::str::FromStr for Identifier {
 /// original receipt.
 ///
 /// ```
-/// use sojourn_sdk::Signal;
+/// # use sojourn_types::Signal;
 /// let signal = Signal::new("web.form.submitted")
 ///     .source("web")
 ///     .customer("email", "ada@example.com")
 ///     .data(&serde_json::json!({ "form": "loan" }))?;
 /// assert!(!signal.signal_id().is_empty());
-/// # Ok::<(), sojourn_sdk::Error>(())
+/// # Ok::<(), sojourn_types::Error>(())
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct Signal {
