@@ -3,6 +3,13 @@
 //! Accounts, tokens and profiles belong to the client's workspace. For cluster-wide ones, use a
 //! client from `with_workspace("*")`.
 
+mod audit;
+mod login_tests;
+mod logins;
+mod members;
+mod people;
+mod workspaces;
+
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};

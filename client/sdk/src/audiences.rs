@@ -1,5 +1,8 @@
 //! The part of the `Audiences` service that enrols lists of people in journeys.
 
+mod broadcasts;
+mod definitions;
+
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;

@@ -5,15 +5,15 @@ mod builder;
 
 pub use builder::Builder;
 
-use crate::nodes::{Address, Nodes};
-use crate::ordering::Ordering;
-use crate::presence;
-use crate::sender::{
+use crate::connection::nodes::{Address, Nodes};
+use crate::connection::presence;
+use crate::connection::topology;
+use crate::connection::transport::Channel;
+use crate::signals::ordering::Ordering;
+use crate::signals::sender::{
     self,
     signal_queue::{LinkError, QUEUE_BYTES, Submit},
 };
-use crate::topology;
-use crate::transport::Channel;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use prost::Message as _;

@@ -1,6 +1,9 @@
 //! The `Cluster` service, which inspects and changes nodes and shard placement. Methods return
 //! protobuf messages ([`crate::wire`]).
 
+mod backups;
+pub(crate) mod upgrade;
+
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};

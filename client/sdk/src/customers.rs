@@ -1,5 +1,7 @@
 //! The `Customers` service, which looks up and imports customers.
 
+mod linking;
+
 use crate::client::Client;
 use crate::executions::Read;
 use sojourn_proto::{rpc, v1};

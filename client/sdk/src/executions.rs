@@ -1,12 +1,16 @@
 //! Queries of the `Executions` service. Methods return protobuf messages ([`crate::wire`])
 //! unchanged.
 
+pub(crate) mod batches;
 mod commands;
+mod tasks;
+pub(crate) mod unmatched;
+pub(crate) mod worker;
 
 pub use commands::Command;
 
 use crate::client::Client;
-use crate::presence;
+use crate::connection::presence;
 use futures_util::FutureExt as _;
 use futures_util::stream::{self, Stream, StreamExt as _};
 use sojourn_journey::data::identifier::ExecutionId;
@@ -346,7 +350,7 @@ impl Client {
         let begun = tokio::time::timeout(
             self.deadline,
             ExecutionsClient::new(channel)
-                .max_decoding_message_size(crate::sender::DECODE_MAX)
+                .max_decoding_message_size(crate::signals::sender::DECODE_MAX)
                 .watch(request),
         )
         .await;

@@ -1,6 +1,12 @@
 //! The `Journeys` service: definitions, endpoints and reports. Methods return protobuf messages
 //! ([`crate::wire`]).
 
+mod drafts;
+mod endpoint_trials;
+mod experiments;
+mod migrations;
+pub(crate) mod secrets;
+
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::{Code, Error};

@@ -1,85 +1,43 @@
 //! The Sojourn SDK. Applications use it through `sojourn-client`, which has an example.
+//!
+//! `client.rs` has the behaviour that all calls share, and `connection` reaches the nodes. Each
+//! other module adds the methods for one subject to [`Client`].
 
 #![warn(missing_docs)]
 
 mod access;
-mod alerts;
-mod audience_definitions;
 mod audiences;
-mod audit;
-mod backups;
-mod batches;
-mod broadcasts;
 mod client;
 mod cluster;
-pub mod credentials;
+mod connection;
 mod customers;
-mod dashboards;
-mod days;
-mod downloads;
-mod email_setup;
-mod endpoint_trials;
-mod erasure_lists;
-mod event_logs;
-mod event_streams;
 mod executions;
-mod experiments;
-mod exports;
-mod history;
-mod hook_events;
-mod hooks;
-mod integrations;
+mod insight;
 mod journeys;
-mod linking;
-mod login_tests;
-mod logins;
-mod members;
-mod migrations;
-mod nodes;
-mod ordering;
-mod paths;
-mod people;
-mod pictures;
-mod presence;
+mod messaging;
 mod privacy;
-mod prove;
-mod retention;
-mod secrets;
-mod sender;
-mod sending;
-mod signal_types;
-mod suppressions;
-mod tasks;
-mod templates;
-mod titles;
-mod topology;
-mod transport;
-mod unmatched;
-mod upgrade;
-mod views;
-mod weeks;
-mod worker;
-mod workspaces;
+mod signals;
 
 pub use access::TokenLifetime;
-pub use batches::BatchSpec;
 pub use client::{Builder, Client, DEADLINE, DEADLINE_MAX, Pending};
+pub use cluster::upgrade::{CheckResult, UpgradeCheck, UpgradeReport, feature_level};
 pub use cluster::{ClusterChange, Control};
+pub use connection::credentials;
+pub use executions::batches::BatchSpec;
+pub use executions::unmatched::UnmatchedFilter;
+pub use executions::worker::Worker;
 pub use executions::{Command, ExecutionRef, Filter, Read, Watched};
+pub use insight::paths::Paths;
 pub use journeys::Deactivation;
-pub use paths::Paths;
+pub use journeys::secrets::SecretScope;
+pub use messaging::sending::SendingScope;
 pub use privacy::EraseOptions;
-pub use secrets::SecretScope;
-pub use sending::SendingScope;
 /// The protobuf messages of the public services, which queries return.
 pub use sojourn_proto::v1 as wire;
 pub use sojourn_types::{
     Code, Error, FATES, Fate, History, Identifier, Outcome, Part, Position, Receipt, Signal,
     Violation,
 };
-pub use unmatched::UnmatchedFilter;
-pub use upgrade::{CheckResult, UpgradeCheck, UpgradeReport, feature_level};
-pub use worker::Worker;
 
 /// The former name of [`ClusterChange`].
 #[deprecated(note = "renamed to `ClusterChange`")]
@@ -88,11 +46,11 @@ pub type Wish = ClusterChange;
 /// Items that the CLI and the server share with the SDK. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::nodes::Address;
-    pub use crate::ordering::identity_settings;
-    pub use crate::topology::{place, slice};
-    pub use crate::transport::socket::SocketPath;
-    pub use crate::transport::{Authorizer, Channel, Transport, private_key_file};
-    pub use crate::upgrade::listed;
+    pub use crate::cluster::upgrade::listed;
+    pub use crate::connection::nodes::Address;
+    pub use crate::connection::topology::{place, slice};
+    pub use crate::connection::transport::socket::SocketPath;
+    pub use crate::connection::transport::{Authorizer, Channel, Transport, private_key_file};
+    pub use crate::signals::ordering::identity_settings;
     pub use sojourn_types::internal::{kind_of, no_break_space, strongest};
 }

@@ -1,5 +1,8 @@
 //! The `Privacy` service, which exports and erases a customer's data.
 
+mod erasure_lists;
+mod retention;
+
 use crate::client::Client;
 use crate::executions::Command;
 use sojourn_proto::{rpc, v1};

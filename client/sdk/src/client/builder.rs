@@ -1,13 +1,13 @@
 //! The client builder, which sets the servers, workspace, deadline and credentials.
 
 use super::{Client, DEADLINE, DEADLINE_MAX};
-use crate::nodes::Nodes;
-use crate::sender::{
+use crate::connection::nodes::Nodes;
+use crate::connection::topology;
+use crate::connection::transport::{Reach, TlsFiles, TokenSetting, Transport};
+use crate::signals::sender::{
     self,
     signal_queue::{LinkError, QUEUE_BYTES},
 };
-use crate::topology;
-use crate::transport::{Reach, TlsFiles, TokenSetting, Transport};
 use sojourn_types::{Code, Error};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -7,7 +7,7 @@
 
 use super::lanes::Lanes;
 use super::routes::{LinkId, Routes};
-use crate::topology;
+use crate::connection::topology;
 use prost::Message as _;
 use sojourn_proto::v1;
 use sojourn_types::{Code, Error, Outcome, Receipt};

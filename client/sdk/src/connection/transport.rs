@@ -26,7 +26,8 @@ use tonic::transport::{Endpoint, Uri};
 use tonic::{Request, Status};
 
 /// An active but silent connection is pinged this often, which is the most that servers and proxies
-/// allow by default (gRFC A8). [`crate::presence`] notices sooner while a response is outstanding.
+/// allow by default (gRFC A8). [`crate::connection::presence`] notices sooner while a response is
+/// outstanding.
 const KEEP_ALIVE: Duration = Duration::from_secs(310);
 /// How long the response to a ping may take.
 const KEEP_ALIVE_WITHIN: Duration = Duration::from_secs(20);

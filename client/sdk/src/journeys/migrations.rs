@@ -1,7 +1,7 @@
 //! Migrations of running executions to another version of their journey.
 
-use crate::batches::BatchSpec;
 use crate::client::Client;
+use crate::executions::batches::BatchSpec;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;
 

@@ -1,7 +1,7 @@
 //! Maps each shard to a link. The table is rebuilt when links open or close, or when owners change.
 
-use crate::nodes::Address;
-use crate::topology::{View, slice};
+use crate::connection::nodes::Address;
+use crate::connection::topology::{View, slice};
 use std::collections::BTreeMap;
 
 /// Identifies a link. A sender never reuses an ID.
@@ -53,7 +53,7 @@ impl Routes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nodes::address;
+    use crate::connection::nodes::address;
     use sojourn_proto::v1;
 
     fn view(owners: &[u64]) -> View {

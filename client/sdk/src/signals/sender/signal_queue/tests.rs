@@ -1,8 +1,8 @@
 //! Tests the queue in isolation, with scripted server responses.
 
 use super::*;
-use crate::nodes::address;
-use crate::topology::View;
+use crate::connection::nodes::address;
+use crate::connection::topology::View;
 
 /// The link for tests that need only one.
 const ONE: LinkId = 1;

@@ -1,7 +1,7 @@
 //! Finds the client's token, and follows changes to a token file.
 
 use super::variable;
-use crate::credentials;
+use crate::connection::credentials;
 use sojourn_types::{Code, Error};
 use std::fmt;
 use std::io::Read as _;

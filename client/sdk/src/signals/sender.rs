@@ -6,8 +6,8 @@ mod links;
 mod routes;
 pub(crate) mod signal_queue;
 
-use crate::nodes::{Address, Nodes};
-use crate::topology::View;
+use crate::connection::nodes::{Address, Nodes};
+use crate::connection::topology::View;
 use links::{Event, Links};
 use routes::{LinkId, Routes};
 use signal_queue::{LinkError, SignalQueue, Submit};

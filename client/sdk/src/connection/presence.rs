@@ -4,7 +4,7 @@
 //! The check is an RPC. HTTP/2 pings would be cheaper, but by default servers and proxies close a
 //! connection that sends more than one every five minutes (gRFC A8, `too_many_pings`).
 
-use crate::transport::Channel;
+use crate::connection::transport::Channel;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
 use sojourn_types::Error;
 use sojourn_types::internal::root_cause;

@@ -1,10 +1,10 @@
 //! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It
 //! is only a hint: any node forwards a request to the owner, so a stale view costs one extra hop.
 
-use crate::nodes::{Address, Nodes, address};
-use crate::presence;
-use crate::sender::signal_queue::pause;
-use crate::transport::{Channel, Reach, Target};
+use crate::connection::nodes::{Address, Nodes, address};
+use crate::connection::presence;
+use crate::connection::transport::{Channel, Reach, Target};
+use crate::signals::sender::signal_queue::pause;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use sojourn_journey::data::identifier;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
@@ -187,8 +187,8 @@ impl Watcher {
     async fn listen(&mut self, channel: Channel, failures: &mut u32) -> Ended {
         let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
         tokio::pin!(lost);
-        let mut client =
-            ClusterClient::new(channel).max_decoding_message_size(crate::sender::DECODE_MAX);
+        let mut client = ClusterClient::new(channel)
+            .max_decoding_message_size(crate::signals::sender::DECODE_MAX);
         let beginning =
             tokio::time::timeout(FIRST, client.watch_topology(v1::WatchTopologyRequest {}));
         let begun = tokio::select! {
@@ -248,8 +248,8 @@ impl Watcher {
             tokio::time::sleep(after).await;
             let asked = channel.clone();
             let answering = async move {
-                let mut client =
-                    ClusterClient::new(asked).max_decoding_message_size(crate::sender::DECODE_MAX);
+                let mut client = ClusterClient::new(asked)
+                    .max_decoding_message_size(crate::signals::sender::DECODE_MAX);
                 let answers = client.watch_topology(v1::WatchTopologyRequest {}).await;
                 answers.ok()?.into_inner().message().await.ok()?
             };
@@ -355,7 +355,7 @@ mod tests {
 
     #[test]
     fn customers_are_placed_as_the_vectors_say() {
-        let vectors = include_str!("../../../proto/vectors/customer-hash.json");
+        let vectors = include_str!("../../../../proto/vectors/customer-hash.json");
         let vectors: serde_json::Value = serde_json::from_str(vectors).expect("it is json");
         let mut seen = 0;
         for v in vectors["vectors"].as_array().expect("a list") {

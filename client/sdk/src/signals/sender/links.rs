@@ -4,9 +4,9 @@
 use super::DECODE_MAX;
 use super::routes::LinkId;
 use super::signal_queue::pause;
-use crate::nodes::{Address, Nodes};
-use crate::presence;
-use crate::transport::{Channel, Transport};
+use crate::connection::nodes::{Address, Nodes};
+use crate::connection::presence;
+use crate::connection::transport::{Channel, Transport};
 use futures_util::{FutureExt as _, StreamExt as _};
 use sojourn_proto::v1::{self, signals_client::SignalsClient};
 use sojourn_types::internal::{ErrorExt as _, root_cause};

@@ -1,7 +1,7 @@
 //! The part of the `Audiences` service that enrols an audience in a journey, and sends broadcasts.
 
-use crate::batches::{OUTAGE, POLL};
 use crate::client::{Client, DEADLINE_MAX};
+use crate::executions::batches::{OUTAGE, POLL};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use sojourn_types::Error;

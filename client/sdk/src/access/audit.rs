@@ -61,7 +61,7 @@ impl Client {
 
     async fn audit_stream<T, F: Future<Output = Result<Response<Streaming<T>>, Status>>>(
         &self,
-        node: &crate::nodes::Address,
+        node: &crate::connection::nodes::Address,
         start: F,
     ) -> Result<futures_util::stream::BoxStream<'static, Result<T, Error>>, Error>
     where

@@ -2,7 +2,7 @@
 //! settings.
 
 use crate::client::Client;
-use crate::topology;
+use crate::connection::topology;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::Settings;
 use sojourn_proto::v1;

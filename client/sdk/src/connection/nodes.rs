@@ -1,9 +1,9 @@
 //! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of
 //! recent failures.
 
-use crate::presence::answers;
-use crate::topology::View;
-use crate::transport::{Channel, Transport};
+use crate::connection::presence::answers;
+use crate::connection::topology::View;
+use crate::connection::transport::{Channel, Transport};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use sojourn_types::{Code, Error};
 use std::collections::{BTreeSet, HashMap};

@@ -1,0 +1,7 @@
+//! Outgoing messages: templates, email settings, pauses and suppressions.
+
+mod email_setup;
+mod pictures;
+pub(crate) mod sending;
+mod suppressions;
+mod templates;

@@ -1,0 +1,10 @@
+//! Gets signals into a workspace, from this client or through hooks, and describes their types.
+
+mod history;
+mod hook_events;
+mod hooks;
+mod integrations;
+pub(crate) mod ordering;
+pub(crate) mod sender;
+mod signal_types;
+mod titles;
