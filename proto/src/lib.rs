@@ -11,6 +11,7 @@ pub mod node_names;
 pub mod rpc;
 pub mod scope;
 pub mod token;
+pub mod workspace_settings;
 
 /// Generated modules, nested as their packages are.
 mod packages {

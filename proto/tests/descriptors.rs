@@ -1,4 +1,7 @@
-//! The committed copy of the compiled schemas is up to date.
+//! The committed descriptors and the table of workspace settings agree with the schemas.
+
+use sojourn_proto::workspace_settings::{Scope, Setting};
+use std::collections::BTreeSet;
 
 #[test]
 fn the_committed_descriptors_are_up_to_date() {
@@ -20,4 +23,27 @@ fn go_users_choose_their_own_package() {
         let package = file.options.as_ref().and_then(|o| o.go_package.as_ref());
         assert_eq!(package, None, "{}", file.name());
     }
+}
+
+#[test]
+fn every_workspace_setting_has_a_row_in_the_table() {
+    let set: prost_types::FileDescriptorSet =
+        prost::Message::decode(sojourn_proto::DESCRIPTORS).unwrap();
+    let mut messages = set.file.iter().flat_map(|file| &file.message_type);
+    let message = messages.find(|message| message.name() == "WorkspaceSettings").unwrap();
+
+    let fields: BTreeSet<&str> = message.field.iter().map(|field| field.name()).collect();
+    let rows: BTreeSet<&str> = Setting::ALL.iter().map(|setting| setting.key()).collect();
+    assert_eq!(rows, fields, "add a row to proto/src/workspace_settings.rs");
+}
+
+#[test]
+fn the_settings_whose_editor_is_recorded_never_change() {
+    let recorded: BTreeSet<&str> = Setting::in_file()
+        .filter(|setting| setting.scope() == Scope::FileWithEditor)
+        .map(Setting::key)
+        .collect();
+
+    let released = ["allowed_origins", "company", "locale", "record_everything", "time_zone"];
+    assert_eq!(recorded, BTreeSet::from(released), "older replicas would record different edits");
 }

@@ -4,6 +4,7 @@
 use super::object::{Content, Key, Kind, Object};
 use sha2::{Digest as _, Sha256};
 use sojourn_proto::v1::WorkspaceSettings;
+use sojourn_proto::workspace_settings::Setting;
 use std::collections::BTreeMap;
 
 /// The `KIND` in the `KIND/NAME` ID under which a journey's tests are fingerprinted.
@@ -11,17 +12,6 @@ pub(super) const TESTS: &str = "tests";
 
 /// Fingerprints by `KIND/NAME`. A missing or default value has an empty fingerprint.
 pub(super) type Fingerprints = BTreeMap<String, String>;
-
-type CopySetting = fn(&mut WorkspaceSettings, WorkspaceSettings);
-
-/// The keys of `workspace.yaml`, and how to copy each.
-const SETTINGS: [(&str, CopySetting); 5] = [
-    ("time_zone", |to, from| to.time_zone = from.time_zone),
-    ("locale", |to, from| to.locale = from.locale),
-    ("company", |to, from| to.company = from.company),
-    ("allowed_origins", |to, from| to.allowed_origins = from.allowed_origins),
-    ("record_everything", |to, from| to.record_everything = from.record_everything),
-];
 
 pub(super) fn of(object: &Object) -> Fingerprints {
     let (kind, name) = object.key();
@@ -36,15 +26,15 @@ pub(super) fn of(object: &Object) -> Fingerprints {
         Content::Workspace(settings) => {
             let mut defaults = super::settings::workspace_settings(Default::default());
             defaults.time_zone = Some("UTC".to_owned());
-            let parts = SETTINGS.map(|(key, copy)| {
+            let parts = Setting::in_file().map(|setting| {
                 let only = |from: &WorkspaceSettings| {
                     let mut only = WorkspaceSettings::default();
-                    copy(&mut only, from.clone());
+                    setting.copy(from, &mut only);
                     Content::Workspace(only.into()).render()
                 };
-                part(kind.word(), key, &only(settings), &only(&defaults))
+                part(kind.word(), setting.key(), &only(settings), &only(&defaults))
             });
-            parts.into()
+            parts.collect()
         }
         content => object
             .stored_tests()
@@ -73,8 +63,8 @@ pub(super) fn copy(name: &str, live: &Object, own: &mut Object) {
             own.extend(live.get(name).map(|text| (name.to_owned(), text.clone())));
         }
         (Content::Workspace(own), Content::Workspace(live)) => {
-            if let Some((_, copy)) = SETTINGS.iter().find(|(key, _)| *key == name) {
-                copy(own, WorkspaceSettings::clone(live));
+            if let Some(setting) = Setting::in_file().find(|setting| setting.key() == name) {
+                setting.copy(live, own);
             }
         }
         (own, live) => *own = live.clone(),

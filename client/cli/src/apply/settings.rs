@@ -5,6 +5,7 @@ use super::yaml::{self, Fields, Parsed, Yaml, boolean, converted, list, positive
 use sojourn_journey::data::time::Span;
 use sojourn_journey::language::document::Node;
 use sojourn_proto::v1::{self, AlertKind};
+use sojourn_proto::workspace_settings::{Field, Setting};
 use std::collections::BTreeMap;
 
 /// Stands for a company detail that the file leaves out, until [`complete_workspace`] replaces it.
@@ -21,32 +22,43 @@ pub(super) fn write_map(map: &BTreeMap<String, String>) -> Yaml {
 }
 
 pub(super) fn read_workspace(node: Node) -> Parsed<v1::WorkspaceSettings> {
-    let company = |node| {
-        Fields::read(node, |fields| {
-            let mut line = |key: &'static str| -> Parsed<String> {
-                let given = fields.optional(key, text)?;
-                Ok(given.unwrap_or_else(|| OMITTED.to_owned()))
-            };
-            Ok(v1::Company {
-                name: line("name")?,
-                address: line("address")?,
-                email: line("email")?,
-                phone: line("phone")?,
-                website: line("website")?,
-            })
-        })
-    };
+    // The error for an unknown key lists the keys in the order in which they are read.
+    let first = [Setting::AllowedOrigins, Setting::TimeZone, Setting::Locale, Setting::Company];
+    let rest = Setting::in_file().filter(|setting| !first.contains(setting));
+
     Fields::read(node, |fields| {
-        let origins = fields.optional("allowed_origins", texts)?;
-        Ok(v1::WorkspaceSettings {
-            time_zone: fields.optional("time_zone", text)?,
-            locale: fields.optional("locale", text)?,
-            company: fields.optional("company", company)?,
-            record_everything: fields.optional("record_everything", boolean)?,
-            allowed_origins: origins.map(|origins| v1::Origins { origins }),
-            ..Default::default()
+        let mut settings = v1::WorkspaceSettings::default();
+        for setting in first.into_iter().chain(rest) {
+            let key = setting.key();
+            match setting.field(&mut settings) {
+                Field::Flag(value) => *value = fields.optional(key, boolean)?,
+                Field::Text(value) => *value = fields.optional(key, text)?,
+                Field::Company(value) => *value = fields.optional(key, read_company)?,
+                Field::Origins(value) => *value = fields.optional(key, read_origins)?,
+            }
+        }
+        Ok(settings)
+    })
+}
+
+fn read_company(node: Node) -> Parsed<v1::Company> {
+    Fields::read(node, |fields| {
+        let mut line = |key: &'static str| -> Parsed<String> {
+            let given = fields.optional(key, text)?;
+            Ok(given.unwrap_or_else(|| OMITTED.to_owned()))
+        };
+        Ok(v1::Company {
+            name: line("name")?,
+            address: line("address")?,
+            email: line("email")?,
+            phone: line("phone")?,
+            website: line("website")?,
         })
     })
+}
+
+fn read_origins(node: Node) -> Parsed<v1::Origins> {
+    Ok(v1::Origins { origins: texts(node)? })
 }
 
 /// Fills in what a file leaves out from the current settings.
@@ -54,12 +66,13 @@ pub(super) fn complete_workspace(
     given: &mut v1::WorkspaceSettings,
     current: &v1::WorkspaceSettings,
 ) {
-    let current = current.clone();
-    given.time_zone = given.time_zone.take().or(current.time_zone);
-    given.record_everything = given.record_everything.or(current.record_everything);
-    given.locale = given.locale.take().or(current.locale);
-    given.allowed_origins = given.allowed_origins.take().or(current.allowed_origins);
-    let old = current.company.unwrap_or_default();
+    for setting in Setting::in_file() {
+        if !setting.is_present(given) {
+            setting.copy(current, given);
+        }
+    }
+
+    let old = current.company.clone().unwrap_or_default();
     let new = given.company.get_or_insert_with(|| old.clone());
     for (new, old) in [
         (&mut new.name, old.name),
@@ -74,36 +87,37 @@ pub(super) fn complete_workspace(
     }
 }
 
-/// Extracts the settings that belong in `workspace.yaml`. The title, quotas and audit settings are
-/// left out, because they should not be copied to another workspace along with the journeys.
+/// Extracts the settings that belong in `workspace.yaml`.
 pub(super) fn workspace_settings(workspace: v1::Workspace) -> v1::WorkspaceSettings {
-    let origins = workspace.allowed_origins;
-    v1::WorkspaceSettings {
-        time_zone: Some(workspace.time_zone),
-        locale: Some(workspace.locale),
-        record_everything: Some(workspace.record_everything),
-        company: Some(workspace.company.unwrap_or_default()),
-        allowed_origins: Some(v1::Origins { origins }),
-        ..Default::default()
+    let mut settings = v1::WorkspaceSettings::default();
+    for setting in Setting::in_file() {
+        setting.load(&workspace, &mut settings);
     }
+    settings
 }
 
 pub(super) fn write_workspace(settings: &v1::WorkspaceSettings) -> Yaml {
-    let company = settings.company.as_ref().map(|company| {
-        Yaml::map()
-            .with_some("name", Some(&company.name))
-            .with_some("address", Some(&company.address))
-            .with_some("email", Some(&company.email))
-            .with_some("phone", Some(&company.phone))
-            .with_some("website", Some(&company.website))
-    });
-    let origins = settings.allowed_origins.as_ref();
+    let mut settings = settings.clone();
+    let mut file = Yaml::map();
+    for setting in Setting::in_file() {
+        let key = setting.key();
+        file = match setting.field(&mut settings) {
+            Field::Flag(value) => file.with_plain(key, value.unwrap_or_default()),
+            Field::Text(value) => file.with_some(key, value.as_ref()),
+            Field::Company(value) => file.with_some(key, value.as_ref().map(write_company)),
+            Field::Origins(value) => file.with_some(key, value.as_ref().map(|list| &list.origins)),
+        };
+    }
+    file
+}
+
+fn write_company(company: &v1::Company) -> Yaml {
     Yaml::map()
-        .with_some("time_zone", settings.time_zone.as_ref())
-        .with_some("locale", settings.locale.as_ref())
-        .with_plain("record_everything", settings.record_everything())
-        .with_some("company", company)
-        .with_some("allowed_origins", origins.map(|list| &list.origins))
+        .with_some("name", Some(&company.name))
+        .with_some("address", Some(&company.address))
+        .with_some("email", Some(&company.email))
+        .with_some("phone", Some(&company.phone))
+        .with_some("website", Some(&company.website))
 }
 
 pub(super) fn read_identity(node: Node) -> Parsed<v1::IdentitySettings> {

@@ -10,6 +10,7 @@ use crate::catalog::workspaces::with_defaults;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
+use sojourn_proto::workspace_settings::{Scope, Setting};
 
 /// A definition's updated drift record, and whether the definition still exists after the change.
 pub(super) struct Edit {
@@ -94,19 +95,16 @@ impl CatalogState {
             }
             Change::Workspace(c) if c.kind() != workspace_change::Kind::Erased => {
                 let new = c.workspace.clone().unwrap_or_default();
-                let old = self.workspaces.get(&new.name).cloned();
-                let old = old.unwrap_or_else(|| with_defaults(&new.name));
-                // Don't add settings to this list: replicas on different releases must record the
-                // same edits.
-                let keys = [
-                    ("time_zone", old.time_zone != new.time_zone),
-                    ("locale", old.locale != new.locale),
-                    ("company", old.company != new.company),
-                    ("allowed_origins", old.allowed_origins != new.allowed_origins),
-                    ("record_everything", old.record_everything != new.record_everything),
-                ];
-                let changed = keys.into_iter().filter(|(_, differs)| *differs);
-                return changed.map(|(key, _)| edit(&new.name, "workspace", key, true)).collect();
+                let old = self
+                    .workspaces
+                    .get(&new.name)
+                    .cloned()
+                    .unwrap_or_else(|| with_defaults(&new.name));
+                return Setting::in_file()
+                    .filter(|setting| setting.scope() == Scope::FileWithEditor)
+                    .filter(|setting| setting.differs(&old, &new))
+                    .map(|setting| edit(&new.name, "workspace", setting.key(), true))
+                    .collect();
             }
             _ => return Vec::new(),
         }]

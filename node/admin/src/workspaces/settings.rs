@@ -4,6 +4,7 @@ use crate::limits;
 use jiff::tz::TimeZone;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
+use sojourn_proto::workspace_settings::Setting;
 use tonic::Status;
 use url::Url;
 
@@ -12,31 +13,38 @@ pub(super) fn apply(
     record: &mut v1::Workspace,
     settings: Option<&v1::WorkspaceSettings>,
 ) -> Result<(), Status> {
-    let Some(settings) = settings else {
-        return Ok(());
-    };
-    // Pending actions and test data must never cross between a sandbox and production.
-    if settings.sandbox.is_some_and(|sandbox| sandbox != record.sandbox) {
-        let why = "this is fixed when a workspace is created; create another workspace and copy the journeys to it";
-        return Err(invalid_field("settings.sandbox", why));
+    let mut settings = settings.cloned().unwrap_or_default();
+    for &setting in Setting::ALL {
+        if setting.is_present(&settings) {
+            normalise(setting, &mut settings, record)?;
+            setting.store(&settings, record);
+        }
     }
-    if let Some(title) = &settings.title {
-        record.title = line("settings.title", title)?;
+    Ok(())
+}
+
+/// Validates a setting that is present in `new`, and rewrites it in the form that is stored.
+fn normalise(
+    setting: Setting,
+    new: &mut v1::WorkspaceSettings,
+    current: &v1::Workspace,
+) -> Result<(), Status> {
+    match setting {
+        // Pending actions and test data must never cross between a sandbox and production.
+        Setting::Sandbox if new.sandbox() != current.sandbox => {
+            let why = "this is fixed when a workspace is created; create another workspace and copy the journeys to it";
+            return Err(invalid_field("settings.sandbox", why));
+        }
+        Setting::Title => new.title = Some(line("settings.title", new.title())?),
+        Setting::TimeZone => new.time_zone = Some(time_zone(new.time_zone())?),
+        Setting::Locale => new.locale = Some(locale(new.locale().trim())?),
+        Setting::Company => new.company = new.company.as_ref().map(company).transpose()?,
+        Setting::AllowedOrigins => {
+            let list = new.allowed_origins.get_or_insert_default();
+            list.origins = origins(&list.origins)?;
+        }
+        Setting::Sandbox | Setting::RecordEverything | Setting::AuditReads => {}
     }
-    if let Some(name) = &settings.time_zone {
-        record.time_zone = time_zone(name)?;
-    }
-    if let Some(tag) = &settings.locale {
-        record.locale = locale(tag.trim())?;
-    }
-    if let Some(details) = &settings.company {
-        record.company = Some(company(details)?);
-    }
-    if let Some(list) = &settings.allowed_origins {
-        record.allowed_origins = origins(&list.origins)?;
-    }
-    record.record_everything = settings.record_everything.unwrap_or(record.record_everything);
-    record.audit_reads = settings.audit_reads.unwrap_or(record.audit_reads);
     Ok(())
 }
 
