@@ -79,13 +79,17 @@
 //! let state = Execution::replay(&events).ok_or("no start")?;
 //! assert_eq!(state.visit.stage, "greeted");
 //!
-//! // It owes the world one timer.
+//! // One timer is pending.
 //! let effects = owed(&state);
-//! assert!(matches!(effects.as_slice(), [Effect::Timer(timer)] if timer.place == "stage/greeted/transition/1"));
+//! assert!(matches!(
+//!     effects.as_slice(),
+//!     [Effect::Timer(timer)] if timer.place == "stage/greeted/transition/1"
+//! ));
 //!
-//! // An answer moves it.
+//! // A reply moves the execution.
 //! let reply = signal("2", "mail.replied");
-//! let events = decide(&journey, &state, &customer, Input::Signal(&reply), Moment::of(&reply, now))?;
+//! let events =
+//!     decide(&journey, &state, &customer, Input::Signal(&reply), Moment::of(&reply, now))?;
 //! assert_eq!(
 //!     fate(&events),
 //!     Fate::Moved { from: "greeted".to_owned(), to: "answered".to_owned(), via: vec![] }

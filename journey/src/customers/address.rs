@@ -75,6 +75,7 @@ impl Customer {
         if sent.len() < 2 {
             return BTreeMap::new();
         }
+
         let keeps_times = Feature::CurrentAddress.is_available_at(level);
         let route = identity.and_then(|settings| settings.route(sent).ok().flatten());
         let dated = |i: &Identifier| signal.address_time_of(&i.name, occurred);
@@ -82,6 +83,7 @@ impl Customer {
             .iter()
             .flat_map(|r| r.identifiers.iter().enumerate())
             .filter_map(|(rank, i)| (rank > 0 || dated(i).is_some()).then_some(i));
+
         let is_routed =
             |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
         let others = sent.iter().skip(1).filter(|i| {
@@ -90,6 +92,7 @@ impl Customer {
                 && !is_routed(i)
                 && !identity.is_some_and(|settings| settings.is_junk(i))
         });
+
         let mut changes = BTreeMap::new();
         let usable = linked.chain(others).filter(|i| dated(i) != Some(UNDATED));
         for identifier in usable.filter(|i| self.is_usable(&i.name, &i.value)) {
@@ -97,6 +100,7 @@ impl Customer {
             latest.since = latest.since.filter(|_| keeps_times);
             changes.entry(identifier.name.clone()).or_insert(latest);
         }
+
         changes.retain(|name, latest| self.links.latest.get(name) != Some(latest));
         changes
     }
@@ -136,6 +140,7 @@ impl Customer {
         at: Time,
     ) {
         let Identifier { name, value } = &from.key;
+
         // If an edit had replaced the address in the absorbed customer's key, linking that key now
         // must not make it current again.
         if from.address(name).is_some_and(|edited| edited != *value) {
@@ -145,6 +150,7 @@ impl Customer {
                 since: Some(OLDEST),
             });
         }
+
         let Some(target) = target else { return };
         let linked = target.links.latest.keys().map(String::as_str);
         for name in ADDRESSES.into_iter().chain(linked) {
@@ -154,6 +160,7 @@ impl Customer {
             if self.address(name).as_ref() == Some(&value) {
                 continue;
             }
+
             match target.attributes.get(name) {
                 Some(edited) if edited.value.to_text() == value => {
                     let mut renewed = edited.clone();
@@ -162,9 +169,7 @@ impl Customer {
                 }
                 _ => {
                     self.attributes.remove(name);
-                    let occurred = at;
-                    let since = Some(at);
-                    let latest = Latest { value, occurred, since };
+                    let latest = Latest { value, occurred: at, since: Some(at) };
                     self.links.latest.insert(name.to_owned(), latest);
                 }
             }
@@ -218,8 +223,8 @@ impl Customer {
 
     /// The newest usable value of the identifier called `name`, and when the customer acquired it.
     fn usable_identifier(&self, name: &str) -> Option<(&str, Time)> {
-        let latest = self.links.latest.get(name);
-        let latest = latest.map(|latest| (latest.value.as_str(), latest.began()));
+        let latest =
+            self.links.latest.get(name).map(|latest| (latest.value.as_str(), latest.began()));
         let all = self.identifiers.iter().filter(|i| i.name == name);
         latest
             .into_iter()

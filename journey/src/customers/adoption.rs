@@ -190,6 +190,7 @@ pub fn adopt(
     let before = into.clone();
     let sides = [&*into, from].map(|side| side.early.iter().filter(|fact| side.awaits(fact)));
     let awaited: Vec<EarlyFact> = sides.into_iter().flatten().cloned().collect();
+
     let mut adoption = Adoption {
         left_out: into.absorb(from, merge.link.clone()),
         workspace: merge.workspace.to_owned(),
@@ -202,6 +203,7 @@ pub fn adopt(
         },
         ..Adoption::default()
     };
+
     if Feature::CurrentAddress.is_available_at(merge.level) {
         let mut sides = [&before, from].into_iter();
         let target = merge.target.and_then(|target| sides.find(|side| side.owns(target)));
@@ -210,9 +212,11 @@ pub fn adopt(
             _ => into.settle_addresses(from, target, merge.link.at),
         }
     }
+
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);
     }
+
     let slots: BTreeSet<Slot<'_>> =
         from.runs.iter().map(Run::slot).chain(executions.iter().map(|e| e.slot())).collect();
     let mut reserved = into.forgotten;
@@ -223,6 +227,7 @@ pub fn adopt(
         let survivor = verdict.as_ref().and_then(|verdict| verdict.survivor);
         let mut runs = before.runs.iter().chain(&from.runs);
         let all_continue = verdict.is_none() && runs.any(|r| r.slot() == slot && r.is_active());
+
         // Re-entry rules and lookups by customer use the run with the highest number, so choose
         // which run that will be.
         let latest = survivor.or(contest.last_ended().filter(|_| !all_continue));
@@ -230,6 +235,7 @@ pub fn adopt(
             |run: &Run| run.is_active() || Some(run.id(merge.workspace, &from.key)) == latest;
         let adopted = adopt_slot(into, from, executions, slot, is_listed, &mut adoption);
         let highest = ours.max(adopted);
+
         let runs = before.runs.iter().chain(&from.runs);
         let mut past = Past::before_next(runs.filter(|run| run.slot() == slot));
         if let Some(verdict) = verdict {
@@ -244,18 +250,28 @@ pub fn adopt(
             let key = (slot.0.to_owned(), slot.1.map(str::to_owned));
             adoption.milestones.insert(key, past.milestones.clone());
         }
+
         if Feature::MergeInheritance.is_available_at(merge.level) {
             past.settled = contest.settled();
         }
         into.make_latest(merge.workspace, latest, past);
+
         // Reserve the numbers of runs that the record no longer lists, so that they are never
         // reused.
         if into.last_run(slot).map_or(0, |run| run.run) < highest {
             reserved = reserved.max(highest);
         }
     }
+
     into.forgotten = reserved;
     into.forget_beyond();
+
+    retain_early_facts(into, &awaited);
+    adoption
+}
+
+/// Keeps the early facts that either customer still awaited, unless a run has started since.
+fn retain_early_facts(into: &mut Customer, awaited: &[EarlyFact]) {
     let mut early = std::mem::take(&mut into.early);
     early.retain_mut(|fact| {
         let last = into.last_run((&fact.journey, fact.instance.as_deref()));
@@ -265,7 +281,6 @@ pub fn adopt(
         counts
     });
     into.early = early;
-    adoption
 }
 
 /// Moves `from`'s runs of one journey and instance to `into`, and renumbers them. Returns the

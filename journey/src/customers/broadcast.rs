@@ -81,6 +81,7 @@ pub fn journey_text(
     if is_local {
         lines.push("variables: { send_at: { type: time, from: signal.data.send_at } }".to_owned());
     }
+
     lines.push("stages:".to_owned());
     if is_local {
         lines.push(format!(
@@ -92,6 +93,7 @@ pub fn journey_text(
          - email: {{ to: \"{{{{ customer.email }}}}\", template: {} }}\n",
         quoted(template)
     ));
+
     lines.join("\n")
 }
 

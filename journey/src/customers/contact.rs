@@ -301,6 +301,7 @@ impl ContactPolicy {
             Some((until, why)) => Verdict::Wait { until, why },
             None => self.judge_caps(what, sent, position, now),
         };
+
         // Quiet hours, a hold or a pause can also delay a postponed message beyond its `max_delay`.
         let (leaves, since) = match &verdict {
             Verdict::Skip { .. } => return verdict,
@@ -354,6 +355,7 @@ impl ContactPolicy {
             let until = if due > now { due } else { now.plus(RECHECK) };
             (until, "an earlier message has been postponed".to_owned())
         });
+
         let mut skip = None;
         let mut is_postponed = wait.is_some();
         for cap in self.caps.iter().filter(|cap| has(&cap.of, what)) {
@@ -367,6 +369,7 @@ impl ContactPolicy {
             let Some(excess) = expiries.len().checked_sub(cap.at_most) else {
                 continue;
             };
+
             let why = format!(
                 "the customer got {} of {} within {}: at most {} are allowed",
                 expiries.len(),
@@ -393,6 +396,7 @@ impl ContactPolicy {
                 _ => skip = skip.or(Some(why)),
             }
         }
+
         let wait = wait.map(|(until, why)| (until, format!("waiting for a cap to clear: {why}")));
         match (wait, skip) {
             // Postponing wins over skipping, because the cap that would skip the message may clear

@@ -191,8 +191,10 @@ impl Customer {
                 change.identifiers.push(identifier.clone());
             }
         }
+
         let occurred = signal.time.map_or(at, |t| t.min(at));
         consent::apply(self, signal, occurred, &mut change);
+
         let limited = || self.attributes.iter().filter(|(name, _)| !consent::is_reserved(name));
         let mut count = limited().count();
         let mut bytes: usize = limited().map(|(name, a)| name.len() + a.value.size()).sum();
@@ -200,6 +202,7 @@ impl Customer {
             if consent::is_reserved(name) {
                 continue;
             }
+
             let occurred = signal.address_time_of(name, occurred).unwrap_or(occurred);
             let known = self.attributes.get(name);
             let older = known.is_some_and(|k| k.occurred > occurred);
@@ -207,6 +210,7 @@ impl Customer {
             if older || same || self.keeps_address(name, value) {
                 continue;
             }
+
             let room = known.map_or(0, |k| name.len() + k.value.size());
             let after = bytes - room + name.len() + value.size();
             let full = known.is_none() && count >= limits::ATTRIBUTES;
@@ -215,10 +219,12 @@ impl Customer {
                 change.left_out.push(name.clone());
                 continue;
             }
+
             bytes = after;
             count += usize::from(known.is_none());
             change.attributes.insert(name.clone(), Attribute { value: value.clone(), occurred });
         }
+
         change
     }
 
@@ -276,15 +282,18 @@ impl Customer {
         if !Customer::heeds(event) {
             return;
         }
+
         if let EventKind::Assigned(assigned) = &event.what {
             self.assign(journey, assigned, event.at);
             return;
         }
+
         if let EventKind::Started { version, .. } = &event.what {
             self.runs.retain(|r| r.run != run || !r.is_of(journey, instance));
             let earlier = self.runs.iter().filter(|r| r.is_of(journey, instance));
             let past =
                 Past { ended_by: None, ..Past::before_next(earlier.filter(|r| !r.is_active())) };
+
             self.runs.push(Run {
                 journey: journey.to_owned(),
                 instance: instance.map(str::to_owned),
@@ -301,6 +310,7 @@ impl Customer {
             self.forget_beyond();
             return;
         }
+
         let found = self.runs.iter_mut().find(|r| r.run == run && r.is_of(journey, instance));
         let Some(found) = found else { return };
         found.past.note(event);

@@ -147,7 +147,7 @@ impl DateRule {
         }
         // Any time will do, because the compiler refuses `now` in these expressions.
         let scope = Scope::of_customer(customer, Time(0));
-        let zone = match &self.zone {
+        let own_zone = match &self.zone {
             Some(Zone::Fixed(_, zone)) => Some(zone.clone()),
             Some(Zone::Computed(zone)) => match zone.eval(base, &scope) {
                 Ok(Value::String(name)) => reading::zone_or_offset(&name).ok(),
@@ -155,7 +155,7 @@ impl DateRule {
             },
             None => None,
         };
-        let zone = zone.unwrap_or_else(|| base.zone.clone());
+        let zone = own_zone.unwrap_or_else(|| base.zone.clone());
         Some((self.date.eval_in(&zone, base, &scope), zone))
     }
 
@@ -168,8 +168,11 @@ impl DateRule {
         fired: Option<Time>,
     ) -> Option<Calendar<'_>> {
         let (value, zone) = self.evaluate(base, customer)?;
-        let date = base.newest_rules().entry_date(&value.ok()?, &zone);
-        let date = date.ok().filter(|date| self.accepts(date))?;
+        let date = base
+            .newest_rules()
+            .entry_date(&value.ok()?, &zone)
+            .ok()
+            .filter(|date| self.accepts(date))?;
         // Many systems store a day as midnight in UTC, which must not put a birthday on the evening
         // before.
         let is_day = self.every.is_some() && date.day().is_some();
@@ -301,8 +304,9 @@ impl Calendar<'_> {
         };
         let due = time.plus(rule.exact);
         let follows_zone = matches!(rule.zone, Some(Zone::Computed(_)));
-        let local = reading::instant(local, &TimeZone::UTC).filter(|_| follows_zone);
-        let local = local.map(|local| local.plus(rule.exact));
+        let local = reading::instant(local, &TimeZone::UTC)
+            .filter(|_| follows_zone)
+            .map(|local| local.plus(rule.exact));
         Some(Occurrence { due, local, day, count })
     }
 }

@@ -37,6 +37,7 @@ pub(crate) fn keep(
     if journeys.is_empty() {
         return None;
     }
+
     let occurred = signal.time.map_or(at, |t| t.min(at));
     let mut kept = customer.early.clone();
     for journey in journeys {
@@ -47,6 +48,7 @@ pub(crate) fn keep(
         if compiled.lookback == Span(0) || facts.peek().is_none() {
             continue;
         }
+
         let instance = match instance_of(&compiled, customer, signal, at) {
             Instance::Known(instance) => instance,
             Instance::Unknown => None,
@@ -60,6 +62,7 @@ pub(crate) fn keep(
         if last.is_some_and(Run::is_active) {
             continue;
         }
+
         for (path, value) in facts {
             if value.depth() > limits::VALUE_DEPTH || value.size() > limits::FACT_BYTES {
                 continue;
@@ -69,6 +72,7 @@ pub(crate) fn keep(
             if kept.iter().any(|e| same(e) && e.occurred > occurred) {
                 continue;
             }
+
             kept.retain(|e| !same(e));
             kept.push(EarlyFact {
                 journey: journey.clone(),
@@ -80,9 +84,11 @@ pub(crate) fn keep(
             });
         }
     }
+
     if kept == customer.early {
         return None;
     }
+
     // Drop the facts that are older than the longest allowed `lookback`.
     kept.retain(|e| occurred.since(e.occurred) <= limits::LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
@@ -91,6 +97,7 @@ pub(crate) fn keep(
         let Some((oldest, _)) = oldest else { break };
         kept.remove(oldest);
     }
+
     Some(kept)
 }
 

@@ -128,8 +128,11 @@ pub fn plan_capped(
     moment: Moment,
     is_full: IsFull<'_>,
 ) -> Plan {
-    let (at, level, is_new) = (moment.clock(), moment.level, customer.is_none());
+    let at = moment.clock();
+    let level = moment.level;
+    let is_new = customer.is_none();
     let mut customer = customer.cloned().unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
+
     let mut change = customer.change(signal, at);
     let time = signal.time.map_or(at, |time| time.min(at));
     let seen = catalog.watchers().observe(signal, time, level);
@@ -144,20 +147,24 @@ pub fn plan_capped(
         change.attributes.extend(mark);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
+
     let changes = change.is_felt(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
     }
+
     if let Some(early) = crate::customers::early::keep(catalog, &customer, signal, at) {
         Arc::make_mut(&mut customer).early.clone_from(&early);
         change.early = Some(early);
     }
+
     let audiences = catalog.audiences();
     if !audiences.is_empty() {
         let is_asked = audiences.asks_about(&signal.kind) || signal.kind == IMPORTED;
         if is_new && (is_asked || change.is_remembered() || catalog.may_record(&signal.kind)) {
             audiences.begin(Arc::make_mut(&mut customer));
         }
+
         let had_record = customer.audiences.record().known_since.is_some();
         // Report the new memberships only if the customer has been evaluated before, or the signal
         // is an import or a type that an audience counts. Otherwise they alone would cause a record
@@ -167,6 +174,7 @@ pub fn plan_capped(
             change.audiences = Some(customer.audiences.clone());
         }
     }
+
     let listening = catalog.listening(&signal.kind);
     let mut planning = Planning {
         catalog,
@@ -179,6 +187,7 @@ pub fn plan_capped(
         parts: Vec::new(),
         touched: Vec::new(),
     };
+
     let journeys = runs::by_journey(&customer.runs, &listening);
     planning.parts.reserve(journeys.len());
     let is_routine = !notice::is_internal(&signal.kind) && !catalog.may_start(&signal.kind);
@@ -190,6 +199,7 @@ pub fn plan_capped(
             runs => planning.journey(&customer, journey, runs),
         }
     }
+
     if changes
         && !signal.history
         && signal.kind != IMPORTED
@@ -197,6 +207,7 @@ pub fn plan_capped(
     {
         planning.touch_completed(&customer);
     }
+
     Plan {
         parts: planning.parts,
         touched: planning.touched,
@@ -249,6 +260,7 @@ impl Planning<'_> {
     fn journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
         let live = self.catalog.entering(journey, &customer.key);
         let starts = live.as_ref().is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
+
         let mut concerned = false;
         if starts || runs.iter().any(|r| r.is_active()) {
             let state = self.catalog.state(journey);
@@ -257,12 +269,14 @@ impl Planning<'_> {
                 concerned |= self.existing(customer, run, state);
             }
         }
+
         let Some((version, compiled)) = live else {
             if !concerned {
                 self.ended(runs, &Instance::Unknown);
             }
             return;
         };
+
         let instance = instance_of(&compiled, customer, self.signal, self.at);
         let enters = !concerned || compiled.reentry == Reentry::Concurrent;
         if enters && starts {
@@ -286,6 +300,7 @@ impl Planning<'_> {
                 }
             }
         }
+
         if !concerned {
             self.ended(runs, &instance);
         }
@@ -343,6 +358,7 @@ impl Planning<'_> {
         // one.
         let compiled = self.catalog.version(&run.journey, run.version);
         let instance = compiled.as_ref().map(|c| instance_of(c, customer, self.signal, self.at));
+
         let kind = &self.signal.kind;
         if notice::is_internal(kind) && !compiled.as_ref().is_some_and(|c| c.awaits_notice(kind)) {
             if kind == IMPORTED {
@@ -350,6 +366,7 @@ impl Planning<'_> {
             }
             return false;
         }
+
         // A signal about an email, such as an open, goes only to the concurrent run that sent that
         // email.
         if compiled.as_ref().is_some_and(|c| c.reentry == Reentry::Concurrent)
@@ -358,6 +375,7 @@ impl Planning<'_> {
         {
             return false;
         }
+
         match instance {
             Some(Instance::Known(instance)) if instance != run.instance => {
                 self.touch(run, compiled.as_deref(), state);
@@ -369,6 +387,7 @@ impl Planning<'_> {
             }
             _ => {}
         }
+
         let journey = run.journey.clone();
         let instance = run.instance.clone();
         // Even in a journey that drops signals, activity restarts `idle` periods. Only the
@@ -402,6 +421,7 @@ impl Planning<'_> {
             Instance::Unknown => None,
             Instance::Wrong(reason) => return self.refuse(journey, None, reason),
         };
+
         let closed = match self.catalog.state(journey) {
             JourneyState::Active => None,
             JourneyState::Held if self.catalog.pause(journey).entries_wait => None,
@@ -412,6 +432,7 @@ impl Planning<'_> {
         if let Some(reason) = closed {
             return self.refuse(journey, instance, reason.to_owned());
         }
+
         let last = runs.iter().filter(|r| r.instance == instance).max_by_key(|r| r.run);
         if let Some(reason) = last.and_then(|last| reentry_refuses(compiled.reentry, last, self.at))
         {
@@ -421,6 +442,7 @@ impl Planning<'_> {
         if let Some(reason) = late.or_else(|| entry::too_soon(self.signal, runs, self.at)) {
             return self.refuse(journey, instance, reason);
         }
+
         if self.active >= limits::ACTIVE_EXECUTIONS {
             let reason = format!(
                 "capped: the customer has {} active executions, at most {} are allowed",
@@ -429,6 +451,7 @@ impl Planning<'_> {
             );
             return self.refuse(journey, instance, reason);
         }
+
         self.active += 1;
         let known = last.map_or(0, |r| r.run);
         let run = known.max(customer.forgotten).saturating_add(1);

@@ -27,11 +27,13 @@ impl Identifier {
                 limits::IDENTIFIER_NAME_BYTES
             ));
         }
+
         // NFC shrinks text to a third at most, so a longer value cannot fit even after
         // normalisation.
         if value.len() > limits::IDENTIFIER_VALUE_BYTES * 16 {
             return Err(too_long(name, value.len()));
         }
+
         // ASCII is NFC already, and stays so in lower case
         let mut value = if value.is_ascii() {
             value.trim().to_owned()
@@ -44,6 +46,7 @@ impl Identifier {
         } else if name == "email" {
             value = value.to_lowercase().nfc().collect();
         }
+
         if value.is_empty() {
             return Err(format!("identifier `{name}` has an empty value: expected 1 to 256 bytes"));
         }
@@ -56,6 +59,7 @@ impl Identifier {
                 u32::from(bad)
             ));
         }
+
         Ok(Identifier { name: name.to_owned(), value })
     }
 }
@@ -233,6 +237,7 @@ impl Signal {
                 ),
             ));
         }
+
         for (field, text) in [("source", &self.source), ("type", &self.kind)] {
             if !is_name(text) {
                 wrong.push((
@@ -245,6 +250,7 @@ impl Signal {
                 ));
             }
         }
+
         let application = self.kind.split('.').next().unwrap_or_default();
         let is_own = matches!(
             (self.kind.as_str(), self.source.as_str()),
@@ -257,6 +263,7 @@ impl Signal {
                          of an application", short(&self.kind)),
             ));
         }
+
         if self.identifiers.is_empty() || self.identifiers.len() > limits::SIGNAL_IDENTIFIERS {
             wrong.push((
                 "identifiers",
@@ -267,10 +274,12 @@ impl Signal {
                 ),
             ));
         }
+
         #[cfg(feature = "rules")]
         if let Err(why) = crate::customers::contact::consent::validate(self) {
             wrong.push(("attributes", why));
         }
+
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }
     }
 }

@@ -31,8 +31,7 @@ impl Phone {
         if text.len() > TEXT_BYTES {
             return None;
         }
-        let text = text.nfkc().collect::<String>().to_lowercase();
-        let text = text.replace("%2b", "+");
+        let text = text.nfkc().collect::<String>().to_lowercase().replace("%2b", "+");
         // Spreadsheets put an apostrophe before a plus sign.
         let text = text.trim_matches(|c: char| is_invisible(c) || c == '\'');
         let text = without_extension(after_scheme(text).unwrap_or(text));

@@ -70,6 +70,7 @@ mod tests {
         let trace = "0af7651916cd43dd8448eb211c80319c";
         let parent = "00f067aa0ba902b7";
         let fill = |text: &str| text.replace('T', trace).replace('P', parent);
+
         for (text, expected) in [
             ("00-T-P-01", Some("00-T-P-01")),
             (" 00-T-P-00\t", Some("00-T-P-00")),

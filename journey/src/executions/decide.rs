@@ -360,6 +360,7 @@ pub fn decide_and_evolve(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
+
     // Unrendered actions may render now: the value they lacked may be an action's result, or may
     // have arrived during a hold.
     let supplies =
@@ -367,6 +368,7 @@ pub fn decide_and_evolve(
     if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
         deciding.render_late();
     }
+
     deciding.complete();
     Ok((deciding.events, deciding.state))
 }

@@ -46,6 +46,7 @@ pub fn start(
     let Some(first) = compiled.stages.get(stage) else {
         return Vec::new();
     };
+
     let started = Event {
         number: 0,
         at: moment.clock(),
@@ -62,6 +63,7 @@ pub fn start(
     let Some(state) = Execution::begin(&started) else {
         return Vec::new();
     };
+
     let mut deciding = DecisionBuilder::new(compiled, customer, state, moment);
     deciding.events.push(started);
     deciding.begin(signal);

@@ -2,7 +2,7 @@
 //! so every replica derives the same state from the same events, whatever its version.
 
 use crate::data::time::Time;
-use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind};
+use crate::executions::event::{Action, ActionOutcome, Cause, Event, EventKind, Inherited};
 use crate::executions::execution::{
     Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit,
 };
@@ -18,6 +18,7 @@ impl Execution {
         else {
             return None;
         };
+
         let stamp = Stamp { at: event.at, occurred: event.occurred };
         Some(Execution {
             journey: journey.clone(),
@@ -73,6 +74,7 @@ impl Execution {
 pub fn evolve(state: &mut Execution, event: &Event) {
     state.next = event.number.saturating_add(1);
     let stamp = Stamp { at: event.at, occurred: event.occurred };
+
     match &event.what {
         // `Execution::begin` handles `Started`.
         EventKind::Started { .. } | EventKind::Unmatched { .. } | EventKind::Refused { .. } => {}
@@ -178,23 +180,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 assigned.credited = true;
             }
         }
-        EventKind::Inherited(inherited) => {
-            let experiments = inherited.experiments.iter().cloned();
-            state.experiments.extend(experiments);
-            for (key, seen) in &inherited.patterns {
-                let mut place = Place::parse(key);
-                place.item.take_if(|item| *item == Item::Acted);
-                let place = place.to_string();
-                state.timers.retain(|t| t.place != place);
-                state.patterns.remove(&place);
-                state.patterns.insert(key.clone(), seen.clone());
-            }
-            let times = inherited.signal_times.iter().rev();
-            for (signal, time) in state.waiting.iter_mut().rev().zip(times) {
-                signal.time = Some(*time);
-            }
-            interleave_queues(state);
-        }
+        EventKind::Inherited(inherited) => inherit(state, inherited),
         EventKind::TimeRepaired { patterns } => {
             state.patterns.clone_from(patterns);
             crate::executions::rewind::execution(state, event.at);
@@ -269,6 +255,26 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.hold = None;
         }
     }
+}
+
+/// Takes over the experiments, trigger progress and signal times of a run that a merge ended.
+fn inherit(state: &mut Execution, inherited: &Inherited) {
+    let experiments = inherited.experiments.iter().cloned();
+    state.experiments.extend(experiments);
+    for (key, seen) in &inherited.patterns {
+        let mut place = Place::parse(key);
+        place.item.take_if(|item| *item == Item::Acted);
+        let place = place.to_string();
+        state.timers.retain(|t| t.place != place);
+        state.patterns.remove(&place);
+        state.patterns.insert(key.clone(), seen.clone());
+    }
+
+    let times = inherited.signal_times.iter().rev();
+    for (signal, time) in state.waiting.iter_mut().rev().zip(times) {
+        signal.time = Some(*time);
+    }
+    interleave_queues(state);
 }
 
 fn is(timer: &Timer, visit: u32, place: &str, round: u32) -> bool {

@@ -140,6 +140,7 @@ impl<'a> Versions<'a> {
                 "cannot migrate from version {from} to itself: choose two different versions"
             )));
         }
+
         let key =
             |compiled: &'a Compiled| compiled.instance_key.as_ref().map(|key| key.source.trim());
         if key(self.old) != key(self.new) {
@@ -148,6 +149,7 @@ impl<'a> Versions<'a> {
                  executions: let them finish on version {from}"
             )));
         }
+
         for (before, after) in &self.migration.stages {
             for (version, compiled, name) in [(from, self.old, before), (to, self.new, after)] {
                 if !compiled.by_name.contains_key(name) {
@@ -160,6 +162,7 @@ impl<'a> Versions<'a> {
                 }
             }
         }
+
         Ok(())
     }
 

@@ -111,6 +111,7 @@ pub fn fate(events: &[Event]) -> Fate {
             _ => {}
         }
     }
+
     let passed = |stages: &[&String]| stages.iter().map(|s| (*s).clone()).collect::<Vec<_>>();
     match (start, exit, path.as_slice()) {
         (None, Some(exited), _) => exited,

@@ -112,17 +112,20 @@ impl Reminder {
         if text.trim().is_empty() {
             return Err(Miss::Unknown(vec![self.before.source.clone()]));
         }
+
         // The newest parsing rules are safe even for a visit from before an upgrade: only future
         // rounds are armed, so reading the date differently does not fire past ones.
         let date = base
             .newest_rules()
             .time(&value, &zone)
             .map_err(|why| Miss::Error(why.explain(&value)))?;
+
         let mut rounds = Vec::with_capacity(self.leads.len());
         for (lead, round) in self.leads.iter().zip(1..) {
             rounds.push((lead.due(date, &zone)?, round));
         }
         rounds.sort_unstable();
+
         // A date without a time is read as midnight. If a round is due later on that day, expire at
         // the end of the day instead.
         let midnight = |days: i64| {
@@ -132,6 +135,7 @@ impl Reminder {
         let on_the_day = rounds.last().is_some_and(|(due, _)| *due >= date);
         let expires = if on_the_day && midnight(0)? == date { midnight(1)? } else { date };
         rounds.retain(|(due, _)| *due < expires);
+
         Ok(Schedule { date, expires, rounds })
     }
 

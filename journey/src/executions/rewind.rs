@@ -22,6 +22,7 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
     for fact in state.facts.values_mut() {
         cap(&mut fact.occurred);
     }
+
     for owed in &mut state.owed {
         owed.next.iter_mut().chain(&mut owed.decided).for_each(cap);
         owed.postponed.iter_mut().for_each(cap);
@@ -32,6 +33,7 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
     for signal in &mut state.waiting {
         signal.time.iter_mut().for_each(cap);
     }
+
     for assigned in &mut state.experiments {
         if let Some(target) = assigned.target.as_mut().filter(|target| target.from > now) {
             target.until = target.until.map(|until| now.plus(until.since(target.from)));
@@ -44,6 +46,7 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
 /// than its values.
 pub(crate) fn customer(record: &mut Customer, now: Time) {
     let cap = |time: &mut Time| *time = now.min(*time);
+
     // Put consent just before `now`, because it would win a tie with an opt-out that is also moved
     // to `now`.
     if let Some(consent) = record.attributes.get_mut(RESUBSCRIBED_AT)
@@ -56,6 +59,7 @@ pub(crate) fn customer(record: &mut Customer, now: Time) {
     for attribute in record.attributes.values_mut() {
         cap(&mut attribute.occurred);
     }
+
     for run in &mut record.runs {
         cap(&mut run.started);
         run.ended.iter_mut().for_each(cap);
@@ -72,11 +76,13 @@ pub(crate) fn customer(record: &mut Customer, now: Time) {
     for fact in &mut record.early {
         cap(&mut fact.occurred);
     }
+
     for occurrences in record.activity.signals.values_mut() {
         cap(&mut occurrences.first);
         cap(&mut occurrences.last);
     }
     record.activity.filtered.values_mut().for_each(cap);
+
     for link in &mut record.links.linked {
         cap(&mut link.at);
     }

@@ -39,6 +39,7 @@ pub(crate) fn satisfied(
     if transition.to.is_none() && state.has_acted(place) {
         return false;
     }
+
     let seen = state.patterns.get(place).map_or(&[][..], Vec::as_slice);
     let visit = &state.visit;
     let runs = state.timers.iter().any(|t| t.visit == visit.number && t.place == *place);
@@ -51,6 +52,7 @@ pub(crate) fn satisfied(
         let due = wait.due(start, base, scope);
         (due.is_ok() && wait.follows_zone()) || has_come(due)
     };
+
     match &transition.trigger {
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),

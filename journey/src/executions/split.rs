@@ -229,7 +229,8 @@ impl Customer {
         };
         if known.group != assigned.group {
             known.group.clone_from(&assigned.group);
-            (known.version, known.at) = (assigned.version, at);
+            known.version = assigned.version;
+            known.at = at;
         }
         known.counted |= assigned.counted;
     }

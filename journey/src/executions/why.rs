@@ -161,12 +161,14 @@ pub fn why_after(
         incident: state.incident.clone(),
         text: String::new(),
     };
+
     if !state.is_ended() {
         explanation.ways =
             stage.map_or(Vec::new(), |s| s.transitions.iter().map(|t| asking.way(t)).collect());
         explanation.exits = compiled.exit.iter().map(|e| asking.exit(e)).collect();
         explanation.deadlines = asking.deadlines(stage);
     }
+
     explanation.text = sentence(&explanation, state);
     if let Some(stage) = stage.filter(|_| !state.is_ended()) {
         asking.note_idle_reminders(stage, &mut explanation.text);
@@ -231,9 +233,11 @@ impl Asking<'_> {
         let Some(to) = transition.to else {
             return self.stay(transition, waits_for);
         };
+
         let to = self.compiled.stages.get(to).map_or_else(String::new, |s| s.name.clone());
         let lead = format!("to `{to}`");
         let mut way = self.describe(&transition.place, to, lead, waits_for, Guard::of(transition));
+
         if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
             way.text.push_str("; this time was kept from an earlier version");
         }
@@ -241,9 +245,10 @@ impl Asking<'_> {
         if transition.otherwise {
             way.text.push_str(": otherwise, once no date or result of this stage is pending");
         }
+
         let seen = self.state.patterns.get(&transition.place);
-        if let (Trigger::Any(kinds), Some(early)) =
-            (&transition.trigger, seen.and_then(|s| s.first()))
+        if let Trigger::Any(kinds) = &transition.trigger
+            && let Some(early) = seen.and_then(|s| s.first())
         {
             let kind = kinds.get(early.step as usize).map_or("", String::as_str);
             let _ = write!(
@@ -292,6 +297,7 @@ impl Asking<'_> {
         if sees_signal {
             parts.iter_mut().for_each(ConditionPart::defer_to_signal);
         }
+
         let mut missing: Vec<String> = Vec::new();
         for part in &parts {
             if let Holds::Unknown { missing: paths } = &part.state {
@@ -307,12 +313,14 @@ impl Asking<'_> {
             Waiting::Time { at, .. } => *at,
             Waiting::Signal { .. } | Waiting::Condition | Waiting::ByHand => None,
         });
+
         let mut text = words(&lead, &waits_for, &parts, self.scope.now, &self.early);
         let mut too_early = missing.clone();
         too_early.retain(|path| self.early.contains_key(path));
         if !too_early.is_empty() {
             let _ = write!(text, "; {}", self.compiled.counts_from());
         }
+
         Way {
             place: place.to_owned(),
             to,
@@ -345,6 +353,7 @@ impl Asking<'_> {
             },
             until,
         };
+
         let seen = self.state.patterns.get(place);
         let saw = |step: usize| seen.is_some_and(|s| s.iter().any(|s| s.step as usize == step));
         // An `all` or `sequence` trigger that has all its signals waits only for `when`. If `when`
@@ -355,6 +364,7 @@ impl Asking<'_> {
             }
             _ => vec![Waiting::Condition],
         };
+
         if transition.trigger.is_timed()
             && transition.when.is_some()
             && satisfied(transition, self.state, &self.compiled.base, &self.scope)
@@ -431,7 +441,7 @@ impl Asking<'_> {
         let mut found = Vec::new();
         for timer in &self.state.timers {
             let own = stage.map_or(&[][..], |s| &s.deadlines);
-            let to = match timer.kind {
+            let deadline = match timer.kind {
                 TimerKind::StageDeadline => own.iter().find(|d| d.place == timer.place),
                 TimerKind::JourneyDeadline => {
                     self.compiled.deadlines.iter().find(|d| d.place == timer.place)
@@ -439,10 +449,11 @@ impl Asking<'_> {
                 TimerKind::Repeat | TimerKind::Reminder | TimerKind::Stalled => None,
                 TimerKind::Absent | TimerKind::Delay => continue,
             };
-            let to = to
+            let to = deadline
                 .and_then(|d| d.to)
                 .and_then(|n| self.compiled.stages.get(n))
                 .map(|s| s.name.clone());
+
             let does = match (timer.kind, &to) {
                 (TimerKind::StageDeadline | TimerKind::JourneyDeadline, Some(to)) => {
                     format!("moves to `{to}`")
@@ -462,6 +473,7 @@ impl Asking<'_> {
                 text,
             });
         }
+
         found.sort_by_key(|d| d.due);
         found
     }

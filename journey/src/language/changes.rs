@@ -55,6 +55,7 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
         }
         all.journey.extend(new_counts(old, new));
     }
+
     for stage in &new.stages {
         let before = old.and_then(|old| Some((old, old.stages.get(find(old, &stage.name)?)?)));
         let mut changes = Vec::new();
@@ -65,6 +66,7 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
                 compare(before, after, &mut changes);
             }
         }
+
         let kind = match before {
             None => Some(ChangeKind::Added),
             Some(_) if changes.is_empty() => None,
@@ -72,6 +74,7 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
         };
         all.stages.push(shown(stage, kind, changes));
     }
+
     let gone = old.into_iter().flat_map(|old| &old.stages).filter(|s| find(new, &s.name).is_none());
     all.stages.extend(gone.map(|s| shown(s, Some(ChangeKind::Removed), Vec::new())));
     all
@@ -169,6 +172,7 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
             );
         }
     }
+
     for (part, before) in new.iter().zip(&of) {
         match before.and_then(|o| old.get(o)) {
             None => {
@@ -188,6 +192,7 @@ fn compare(old: &[Part], new: &[Part], into: &mut Vec<Change>) {
             Some(_) => {}
         }
     }
+
     let known: Vec<(&Part, usize)> =
         new.iter().zip(of).filter_map(|(part, o)| Some((part, o?))).collect();
     if let Some(pair) = known.windows(2).find(|pair| pair[0].1 > pair[1].1) {

@@ -111,8 +111,12 @@ impl Journey {
     /// let checked = Journey::compile(text, &Known::default()).expect("it is a journey");
     /// assert_eq!(checked.compiled.stages.len(), 2);
     ///
-    /// let problems = Journey::compile(&text.replace("to: done", "to: doen"), &Known::default()).unwrap_err();
-    /// assert_eq!((problems[0].line, problems[0].path.as_str()), (6, "stages[0].transitions[0].to"));
+    /// let misspelt = text.replace("to: done", "to: doen");
+    /// let problems = Journey::compile(&misspelt, &Known::default()).unwrap_err();
+    /// assert_eq!(
+    ///     (problems[0].line, problems[0].path.as_str()),
+    ///     (6, "stages[0].transitions[0].to")
+    /// );
     /// ```
     ///
     /// # Errors
@@ -167,9 +171,11 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
     let Some(definition) = definition::Journey::read(&node, "", &mut problems) else {
         return Err(problems.finish());
     };
+
     let mut builder = Builder::new(text, &definition, known, problems);
     let compiled = builder.build(&definition);
     let mut problems = builder.problems;
+
     if let Some(compiled) = &compiled {
         lint::lint(&definition, compiled, &mut problems);
         lint::email::lint(&definition, compiled, known, &mut problems);
@@ -180,6 +186,7 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
             lint::seen::lint(&builder.texts.uses, compiled, seen, &mut problems);
         }
     }
+
     match compiled {
         Some(compiled) if !problems.has_errors() => {
             Ok(Checked { compiled, warnings: problems.finish() })
@@ -226,6 +233,7 @@ impl<'k> Builder<'k> {
                 );
             }
         }
+
         Builder {
             problems,
             document,
@@ -249,12 +257,14 @@ impl<'k> Builder<'k> {
         }
         self.journey_topic(definition.topic.as_ref());
         let base = self.base(definition);
+
         self.check_split_names(definition);
         let owner = definition.owner.as_ref().and_then(|o| self.owner(o));
         let on_move = self.actions(Part::OnMove.of(None), definition.on_move.as_ref());
         if definition.on_move.is_some() {
             self.features.insert(Feature::Owners);
         }
+
         let entry = self.entry(definition);
         let exit = self.exit(definition);
         let goal = self.goal(definition);
@@ -265,6 +275,7 @@ impl<'k> Builder<'k> {
         let lookback = self.lookback(definition.lookback.as_ref());
         let variables = self.variables(definition);
         let stages: Vec<_> = definition.stages.iter().map(|stage| self.stage(stage)).collect();
+
         self.at_most(self.texts.facts.len(), MAX_FACTS, "facts mentioned", &definition.place);
         self.at_most(
             self.texts.happened.len(),
@@ -279,6 +290,7 @@ impl<'k> Builder<'k> {
                 .error(&definition.place, "a journey needs at least one stage");
             return None;
         }
+
         let text = |prose: &Option<definition::Prose>| prose.as_ref().map(|p| p.text.clone());
         let mut compiled = Compiled {
             name: definition.journey.text.clone(),
@@ -310,10 +322,12 @@ impl<'k> Builder<'k> {
             has_literal_tags: self.texts.has_literal_tags,
             base,
         };
+
         let outline = Outline::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.asks_about_customer();
         idle::remember_activity(&mut compiled);
+
         let needed: Vec<Feature> =
             compiled.actions().map(|action| action.kind).filter_map(ActionKind::feature).collect();
         compiled.features.extend(needed);

@@ -517,6 +517,7 @@ impl FromStr for FactPath {
         let refuse = |why: &str| {
             format!("`{text}` is not a valid fact path: {why}; expected `Application.Object.field`")
         };
+
         let mut segments = Vec::new();
         let mut rest = text;
         while !rest.is_empty() {
@@ -548,6 +549,7 @@ impl FromStr for FactPath {
                 rest = after;
             }
         }
+
         if segments.is_empty() {
             return Err(refuse("it is empty"));
         }

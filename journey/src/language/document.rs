@@ -200,9 +200,9 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
         }
         serde_saphyr::Error::Eof { .. } => "the text is empty".to_owned(),
         other => {
-            let text = other.to_string();
-            let text = text.lines().next().unwrap_or_default();
-            let text = text.split(" at line ").next().unwrap_or(text);
+            let report = other.to_string();
+            let first_line = report.lines().next().unwrap_or_default();
+            let text = first_line.split(" at line ").next().unwrap_or(first_line);
             if text.contains("unknown anchor") {
                 ALIASES.to_owned()
             } else if text.contains("recursion limit") {
@@ -212,6 +212,7 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
             }
         }
     };
+
     let (line, column) = error.location().map_or((1, 1), |l| place(&l));
     Unreadable { line, column, message: with_advice(message) }
 }
@@ -249,6 +250,7 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
     let slice =
         start.zip(length).and_then(|(start, length)| text.get(start..start.saturating_add(length)));
     let word = || slice.map(|s| s.trim_end().to_owned());
+
     let mut node = Node { line, column, inner: None, plain: None, kind: NodeKind::Null };
     node.kind = match raw.value {
         Raw::Null => NodeKind::Null,
@@ -275,10 +277,12 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
             let verbatim_after = |skip: usize| {
                 start.and_then(|s| text.get(s + skip..)).is_some_and(|t| t.starts_with(&value))
             };
-            node.inner = match () {
-                () if verbatim_after(0) => Some(column),
-                () if verbatim_after(1) => Some(column + 1),
-                () => None,
+            node.inner = if verbatim_after(0) {
+                Some(column)
+            } else if verbatim_after(1) {
+                Some(column + 1)
+            } else {
+                None
             };
             NodeKind::Text(value)
         }

@@ -43,6 +43,7 @@ pub fn graphviz(journey: &Compiled) -> String {
         let ends = if stage.end.is_some() { ", peripheries=2" } else { "" };
         line(&mut text, &format!("    s{number} [label=\"{label}\"{ends}];"));
     }
+
     if !journey.stages.is_empty() {
         line(&mut text, "    start [label=\"entry\", shape=circle];");
         for (name, label) in extras(journey) {
@@ -64,6 +65,7 @@ pub fn graphviz(journey: &Compiled) -> String {
             );
         }
     }
+
     text.push_str("}\n");
     text
 }
@@ -81,6 +83,7 @@ pub(crate) fn trigger(way: &Transition) -> String {
         };
         kinds.iter().enumerate().map(entry).collect()
     };
+
     match &way.trigger {
         Trigger::Any(kinds) => notice::describe_any(kinds),
         Trigger::All { kinds, within: w, .. } => {
@@ -143,6 +146,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
             dashed: false,
         });
     }
+
     for (number, stage) in journey.stages.iter().enumerate() {
         for way in &stage.transitions {
             let stays = if way.to.is_none() { ": act and stay" } else { "" };
@@ -181,6 +185,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
             }
         }
     }
+
     for (number, exit) in journey.exit.iter().enumerate() {
         let label = format!(
             "{}{}",
@@ -199,6 +204,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
         let label = format!("deadline {}", deadline.after.source);
         edges.push(Edge { from: "any".to_owned(), to, label, dashed: true });
     }
+
     edges
 }
 
@@ -301,6 +307,7 @@ stages:
     expired([\"expired\"])
 "
         );
+
         assert_eq!(
             super::graphviz(&compiled),
             "digraph \"j\" {

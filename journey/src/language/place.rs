@@ -147,6 +147,7 @@ fn parse_part(mut rest: &str) -> Option<(Part<'_>, Option<Item<'_>>)> {
         "split" => Part::Split(next().parse().ok()?),
         _ => return None,
     };
+
     let item = match (rest, rest.strip_prefix("keep/")) {
         ("", _) => return Some((part, None)),
         ("acted", _) => Item::Acted,
@@ -164,6 +165,7 @@ impl fmt::Display for Place<'_> {
             f.write_str(stage)?;
             f.write_str(if self.part == Part::Whole { "" } else { "/" })?;
         }
+
         match self.part {
             Part::Whole => Ok(()),
             Part::Entry(n) => write!(f, "entry/{n}"),
@@ -182,6 +184,7 @@ impl fmt::Display for Place<'_> {
             Part::Split(n) => write!(f, "split/{n}"),
             Part::Unknown(text) => f.write_str(text),
         }?;
+
         match self.item {
             None => Ok(()),
             Some(Item::Action(n)) => write!(f, "/{}{n}", self.part.action_prefix()),

@@ -184,6 +184,7 @@ impl Template {
                         crate::problem::short(&cause)
                     ));
                 }
+
                 let mut marked = Marked::of(rendered.fragments);
                 marked.budget = budget.clone();
                 marked.missing = rendered.missing;
@@ -192,6 +193,7 @@ impl Template {
                 return Ok(marked);
             }
         };
+
         let limit = match self.syntax {
             Syntax::Placeholders => MAX_RENDERED,
             Syntax::Liquid => MAX_MARKUP,
@@ -209,6 +211,7 @@ impl Template {
                         marked.push_text(text);
                         continue;
                     }
+
                     let value = match placeholder.eval(base, scope, budget) {
                         Ok(value) => value.to_text(),
                         Err(Miss::Unknown(paths)) => {
@@ -224,6 +227,7 @@ impl Template {
                     marked.push_value(value);
                 }
             }
+
             if marked.text.len() > limit {
                 return Err(too_large(limit));
             }

@@ -88,8 +88,8 @@ impl Wait {
     /// # Errors
     /// A value is missing or is not a time, or the result is out of range.
     pub fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
-        let computed = self.local.zone(base, scope);
-        let computed = computed.as_ref();
+        let customer_zone = self.local.zone(base, scope);
+        let computed = customer_zone.as_ref();
         match &self.kind {
             WaitKind::Exact(span) => Ok(from.plus(*span)),
             WaitKind::Point(time) => Ok(*time),
@@ -108,8 +108,7 @@ impl Wait {
                         crate::problem::short(&field.source),
                         crate::problem::short(&value.to_text())
                     ))
-                })?;
-                let time = time.plus(*offset);
+                })?.plus(*offset);
                 if at.is_none() && self.local.weekdays.is_none() {
                     return Ok(time);
                 }
@@ -175,8 +174,8 @@ impl Wait {
         base: &Base,
         scope: &Scope<'_>,
     ) -> Result<Time, Miss> {
-        let computed = self.local.zone(base, scope);
-        let computed = computed.as_ref();
+        let customer_zone = self.local.zone(base, scope);
+        let computed = customer_zone.as_ref();
         let nth = |n: i64| match &self.kind {
             WaitKind::Exact(span) => n
                 .checked_mul(span.0)
@@ -186,12 +185,12 @@ impl Wait {
             WaitKind::Calendar { span, at, zone } => {
                 // A repeat with only `weekdays` fires on each of those days, so step one day at a
                 // time, starting with the day of `begin`.
-                let all = if span.is_zero() && self.local.weekdays.is_some() {
+                let product = if span.is_zero() && self.local.weekdays.is_some() {
                     jiff::Span::new().try_days(n - 1)
                 } else {
                     span.checked_mul(n)
                 };
-                let all = all.map_err(|_| beyond())?;
+                let all = product.map_err(|_| beyond())?;
                 self.after_days(begin, all, *at, computed.unwrap_or(zone))
             }
             WaitKind::Business { span, open } => {
@@ -201,6 +200,7 @@ impl Wait {
                 Err(Miss::Error("a point in time cannot be an interval".to_owned()))
             }
         };
+
         let from = last.max(now);
         // Search for the first round after `from`. A round beyond the supported dates counts as
         // being after it.
@@ -218,6 +218,7 @@ impl Wait {
                 low = middle;
             }
         }
+
         let due = nth(high)?;
         if due > from {
             Ok(due)

@@ -37,7 +37,10 @@ impl Settings {
             let left = self.values(ours, signal, name);
             let right = self.values(theirs, &[], name);
             let common = left.iter().any(|value| right.contains(value));
-            if let (Some(left), Some(right), false) = (left.first(), right.first(), common) {
+            if let Some(left) = left.first()
+                && let Some(right) = right.first()
+                && !common
+            {
                 return Some(format!(
                     "{left} and {right} are different people, and it belongs to {right}"
                 ));
@@ -46,6 +49,7 @@ impl Settings {
             identified.0 = identified.0.or(left.first().copied());
             identified.1 = identified.1.or(right.first().copied());
         }
+
         match identified {
             (Some(left), Some(right)) if !agree && self.shared.contains(&connecting.name) => {
                 Some(format!(

@@ -53,6 +53,7 @@ impl Settings {
                 return Err(format!("the identifier `{name}` is listed twice"));
             }
         }
+
         if ignored.len() > limits::IGNORED_IDENTIFIERS {
             return Err(format!(
                 "at most {} values can be ignored, but got {}",
@@ -68,6 +69,7 @@ impl Settings {
                 names.join(", ")
             ));
         }
+
         Ok(Settings {
             names,
             shared: shared.into_iter().collect(),
@@ -142,6 +144,7 @@ impl Settings {
         let Some(leading) = sent.first().filter(|i| self.rank(&i.name).is_some()) else {
             return Ok(None);
         };
+
         let mut identifiers: Vec<Identifier> = Vec::new();
         let mut notes = Vec::new();
         for identifier in sent.iter().filter(|i| self.rank(&i.name).is_some()) {
@@ -158,6 +161,7 @@ impl Settings {
                 ));
             }
         }
+
         if identifiers.is_empty() {
             // An existing customer may have a doubtful key, such as an `email` without `@`. Let the
             // signal reach them, but link nothing.
@@ -173,6 +177,7 @@ impl Settings {
                 identifiers.push(key.clone());
             }
         }
+
         let Some(first) = identifiers.first().cloned() else {
             return Err(format!(
                 "{leading} does not identify a person, and there is no other usable identifier; send one of: {}",

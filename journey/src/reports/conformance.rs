@@ -32,6 +32,7 @@ enum JourneyPosition {
 pub fn order(journey: &Compiled) -> Order {
     let kinds = Vec::from_iter(journey.listens.iter().filter(|kind| !is_internal(kind)));
     let stages = (0..journey.stages.len()).map(JourneyPosition::Stage);
+
     // For each position, the signal types that it reacts to and where they lead.
     let mut concerns: BTreeMap<JourneyPosition, BTreeSet<&String>> = BTreeMap::new();
     let mut led: BTreeMap<&String, BTreeSet<JourneyPosition>> = BTreeMap::new();
@@ -44,6 +45,7 @@ pub fn order(journey: &Compiled) -> Order {
             }
         }
     }
+
     let mut follows = Vec::new();
     for (first, there) in led {
         let there = by_itself(journey, there);
@@ -51,6 +53,7 @@ pub fn order(journey: &Compiled) -> Order {
             there.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
         follows.extend(next.into_iter().map(|second| (first.clone(), second.clone())));
     }
+
     let first = by_itself(journey, BTreeSet::from([JourneyPosition::Before]));
     let starts: BTreeSet<&String> =
         first.iter().filter_map(|place| concerns.get(place)).flatten().copied().collect();
@@ -86,12 +89,14 @@ fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPo
     if stage.end.is_some() {
         return to;
     }
+
     if enters(journey, kind) && journey.reentry == Reentry::Concurrent {
         to.extend(first.chain([from]));
     }
     if journey.exit.iter().any(|exit| has(&exit.on, kind)) {
         to.push(JourneyPosition::After);
     }
+
     for way in &stage.transitions {
         let next = way.to.map_or(from, JourneyPosition::Stage);
         match &way.trigger {
@@ -213,6 +218,7 @@ stages:
             "payslip payslip",
         ];
         assert_eq!(follows(text), expected);
+
         // With re-entry, an entry signal can follow any ending.
         let again = text.replace("mode: never", "mode: after_exit, wait: 1d");
         let more: Vec<String> =

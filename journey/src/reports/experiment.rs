@@ -107,6 +107,7 @@ pub fn periods<'a>(
             }
         }
     }
+
     let report = |(versions, split, measure, counts): (Vec<u32>, &Split, Measure, SplitTally)| {
         let groups = compare(split, &counts);
         Period {
@@ -133,6 +134,7 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
     if counts.groups.values().all(|g| g.customers == g.targeted) {
         return vec![(Measure::Converted, counts)];
     }
+
     // Conversions were never counted for customers assigned below feature level 9. Report them
     // separately, so that they don't look like failures.
     let mut unmeasured = SplitTally::default();
@@ -144,6 +146,7 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
         // that the rate cannot exceed 100%.
         group.goals = group.goals.min(group.targeted);
     }
+
     if counts.groups.values().all(|group| group.customers == 0) {
         unmeasured.merges_across = counts.merges_across;
         return vec![(Measure::Nothing, unmeasured)];

@@ -304,6 +304,7 @@ impl<D: Distribution> Tally<D> {
                 let counters = self.of(workspace, before.journey, before.version);
                 counters.stage(from).leave(micros);
                 counters.stage(to).enter();
+
                 let flow = (from.clone(), to.clone());
                 increment(&mut counters.flows, &flow);
                 if is_agreed {
@@ -328,6 +329,7 @@ impl<D: Distribution> Tally<D> {
                 let left = old.stage(&migrated.from_stage);
                 left.here = left.here.saturating_sub(1);
                 left.migrated_out += 1;
+
                 let new = self.of(workspace, before.journey, migrated.version);
                 let reached = new.stage(&migrated.stage);
                 reached.here += 1;
@@ -386,6 +388,7 @@ mod tests {
             event(2, 3_500_000, moved("two", "one", 3)),
             event(3, 1_000_000, ended),
         ];
+
         let mut counters: Tally = Tally::default();
         // Count the events in two batches, passing the intermediate state to the second.
         let (first, then) = events.split_at(2);
@@ -393,6 +396,7 @@ mod tests {
         let mut state = Execution::begin(&first[0]).expect("it starts");
         crate::executions::evolve::evolve(&mut state, &first[1]);
         counters.count("w", Some(&state), then);
+
         let stages = &counters.of("w", "j", 1).stages;
         let time = |stage: &str| (stages[stage].completed, stages[stage].sum_micros);
         assert_eq!((time("one"), time("two")), ((2, 0), (1, 1_500_000)));

@@ -116,11 +116,13 @@ impl Replay {
         // These signals were recorded, so the customer had a record, even if another journey
         // created it.
         simulation.remember_everyone();
+
         simulation.stop_when(stop);
         simulation.watch(|happened| {
             let events = std::slice::from_ref(happened.event);
             counted.borrow_mut().count(WORKSPACE, happened.before, events);
         });
+
         for step in steps {
             match step {
                 ReplayStep::Signal(signal) => drop(simulation.signal(signal)),
@@ -136,10 +138,12 @@ impl Replay {
                 return Err(trouble.clone());
             }
         }
+
         simulation.advance(now);
         if let Some(trouble) = simulation.troubles().first() {
             return Err(trouble.clone());
         }
+
         let last = simulation.executions().max_by_key(|e| (e.started.at, e.run));
         let runs = simulation.executions().count();
         let replayed = Replayed {
@@ -152,6 +156,7 @@ impl Replay {
             entered: last.map_or_else(Time::default, |e| e.visit.began.occurred),
             awaits: last.is_some_and(|e| awaits(e, None)),
         };
+
         drop(simulation);
         self.tally.merge(&counted.into_inner());
         Ok(replayed)

@@ -180,7 +180,8 @@ impl<'w> Simulation<'w> {
                 return Some(first);
             }
             let linked = self.link_route(&route, Some(signal));
-            (key, conflicts) = (linked.0, Some(linked.1));
+            key = linked.0;
+            conflicts = Some(linked.1);
         }
         let delivery = Delivery { conflicts: conflicts.as_deref(), ..Delivery::of(signal) };
         let first = match self.customer(&key).filter(|_| signal.history) {

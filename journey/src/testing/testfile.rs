@@ -8,15 +8,22 @@
 //!     customer: { application_id: a-1 }      # the first is the customer key
 //!     groups: { offer: control }             # the customer's group in each split; otherwise drawn
 //!     steps:
-//!       - signal: web.form.submitted         # beside it: id, source, time, data, attributes, customer
+//!       # optional keys: id, source, time, data, attributes, customer
+//!       - signal: web.form.submitted
 //!         data: { form: loan }
-//!         expect: { receipt: started, stage: applied, actions: [email], waits: [docs.file.uploaded] }
-//!       - after: 3d                          # time passes; also before any other step, or `at: TIME`
+//!         expect:
+//!           { receipt: started, stage: applied, actions: [email], waits: [docs.file.uploaded] }
+//!       # time passes; also before any other step, or `at: TIME`
+//!       - after: 3d
 //!         expect: { actions: [email] }
-//!       - result: { action: score, is: done }     # of an action that is awaited: done, failed, skipped
-//!       - result: { action: check, is: done, gives: { points: 700 } } # of a task or a call: its `result`
-//!       - result: { action: call, is: done, gives: won, notes: Signs on Monday } # a task can have notes
-//!       - override: applied                  # by hand: `override: STAGE`, `hold: WHY`, `resume: WHY`, `stop: OUTCOME`
+//!       # of an action that is awaited: done, failed, skipped
+//!       - result: { action: score, is: done }
+//!       # of a task or a call: its `result`
+//!       - result: { action: check, is: done, gives: { points: 700 } }
+//!       # a task can have notes
+//!       - result: { action: call, is: done, gives: won, notes: Signs on Monday }
+//!       # manually: `override: STAGE`, `hold: WHY`, `resume: WHY`, `stop: OUTCOME`
+//!       - override: applied
 //!         expect: { refused: already }       # a part of the answer's text
 //!       - after: 20d
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
@@ -37,7 +44,7 @@ use crate::language::document::Written;
 use crate::language::wait;
 use crate::linking::{MERGED, Settings};
 use crate::problem::{Problem, Severity, short};
-use crate::testing::simulate::{Key, PartOutcome, SignalOutcome, Simulation};
+use crate::testing::simulate::{Happened, Key, PartOutcome, SignalOutcome, Simulation};
 use serde_saphyr::Spanned;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -206,6 +213,30 @@ struct Noted {
     shown: Option<trial::Shown>,
 }
 
+impl Noted {
+    fn record(&mut self, happened: &Happened<'_>) {
+        if let Some(shown) = &mut self.shown {
+            shown.take(happened);
+        }
+
+        match &happened.event.what {
+            EventKind::Incident { place, message, action }
+                if action.is_none() || *action != result::failed_by_test(happened.input) =>
+            {
+                self.incidents.push(format!("{place}: {message}"))
+            }
+            EventKind::GoalReached { within, .. } => {
+                let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
+                self.goals.insert(key, *within);
+            }
+            EventKind::Credited { split, group, .. } => {
+                self.credited.push(format!("{split}/{group}"));
+            }
+            _ => {}
+        }
+    }
+}
+
 impl<'c> TestRun<'c> {
     /// Sets up a test's simulation, ready for the first step.
     fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c Setting) -> Result<Self, Problem> {
@@ -219,6 +250,7 @@ impl<'c> TestRun<'c> {
         if identifiers.is_empty() {
             return Err(here("`customer` is empty: expected at least one identifier".to_owned()));
         }
+
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
             simulation.link_identifiers(settings.clone());
@@ -240,29 +272,11 @@ impl<'c> TestRun<'c> {
                 .choose_group(&compiled.name, split, group)
                 .map_err(|why| here(format!("`groups`: {why}")))?;
         }
+
         let noted = Rc::new(RefCell::new(Noted::default()));
         let notes = Rc::clone(&noted);
-        simulation.watch(move |happened| {
-            let notes = &mut *notes.borrow_mut();
-            if let Some(shown) = &mut notes.shown {
-                shown.take(&happened);
-            }
-            match &happened.event.what {
-                EventKind::Incident { place, message, action }
-                    if action.is_none() || *action != result::failed_by_test(happened.input) =>
-                {
-                    notes.incidents.push(format!("{place}: {message}"))
-                }
-                EventKind::GoalReached { within, .. } => {
-                    let key = happened.before.map_or_else(|| happened.key.clone(), Key::at_start);
-                    notes.goals.insert(key, *within);
-                }
-                EventKind::Credited { split, group, .. } => {
-                    notes.credited.push(format!("{split}/{group}"));
-                }
-                _ => {}
-            }
-        });
+        simulation.watch(move |happened| notes.borrow_mut().record(&happened));
+
         let mut running = TestRun {
             text,
             setting,
@@ -291,6 +305,7 @@ impl<'c> TestRun<'c> {
             let mut did =
                 running.step(&step.value).map_err(|message| problem(line, column, message))?;
             did.incidents = std::mem::take(&mut running.noted.borrow_mut().incidents);
+
             let wrong = running
                 .compare(&step.value, &did, from)
                 .map_err(|message| problem(line, column, message))?;
@@ -301,6 +316,7 @@ impl<'c> TestRun<'c> {
                 message,
             }));
         }
+
         Ok(TestResult {
             name: test.value.test.clone(),
             line: u32::try_from(test.referenced.line()).unwrap_or(u32::MAX),
@@ -310,20 +326,8 @@ impl<'c> TestRun<'c> {
     }
 
     fn step(&mut self, step: &Step) -> Result<Did, String> {
-        let does = step.operations();
-        if does > 1 {
-            return Err("a step can do only one thing: expected one of signal, result, override, hold, resume, stop, \
-                 retry, migrate, link, merge, unlink, history, topics".to_owned());
-        }
-        if step.after.is_some() && step.at.is_some() {
-            return Err("a step has `after` or `at`, not both".to_owned());
-        }
-        if does == 0 && step.after.is_none() && step.at.is_none() && step.expect.is_none() {
-            return Err(
-                "an empty step: expected a signal, a time, a manual operation, or `expect`"
-                    .to_owned(),
-            );
-        }
+        check_step(step)?;
+
         let mut did = Did {
             first_message: self.simulation.messages().len(),
             first_credit: self.noted.borrow().credited.len(),
@@ -342,6 +346,7 @@ impl<'c> TestRun<'c> {
             }
             self.simulation.advance(at);
         }
+
         if let Some(kind) = &step.signal {
             let outcome = self.signal(step, kind, false)?;
             did.receipt = Some(self.receipt(&outcome));
@@ -357,6 +362,7 @@ impl<'c> TestRun<'c> {
                     .to_owned(),
             );
         }
+
         if let Some(end) = &step.result {
             did.refused = self.result(step, end)?;
         }
@@ -366,6 +372,7 @@ impl<'c> TestRun<'c> {
         if let Some(refusal) = self.operate(step)? {
             did.refused = Some(refusal);
         }
+
         if let Some(trouble) = self.simulation.troubles().first() {
             return Err(trouble.clone());
         }
@@ -472,6 +479,24 @@ impl<'c> TestRun<'c> {
         Ok(mine
             .max_by_key(|e| (concerned.contains(&Key::of(e)), !is_merged(e), e.started.at, e.run)))
     }
+}
+
+/// Rejects a step that is empty, or whose keys exclude each other.
+fn check_step(step: &Step) -> Result<(), String> {
+    let operations = step.operations();
+    if operations > 1 {
+        return Err("a step can do only one thing: expected one of signal, result, override, hold, resume, stop, \
+             retry, migrate, link, merge, unlink, history, topics".to_owned());
+    }
+    if step.after.is_some() && step.at.is_some() {
+        return Err("a step has `after` or `at`, not both".to_owned());
+    }
+    if operations == 0 && step.after.is_none() && step.at.is_none() && step.expect.is_none() {
+        return Err(
+            "an empty step: expected a signal, a time, a manual operation, or `expect`".to_owned()
+        );
+    }
+    Ok(())
 }
 
 fn by_hand(step: &Step) -> Option<CommandKind> {

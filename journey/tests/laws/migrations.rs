@@ -58,11 +58,8 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
             scenario
         },
         |scenario| {
-            let (Some(index), Some((next, _))) =
-                (scenario.find(&Operation::Migrate), &scenario.next)
-            else {
-                return Ok(false);
-            };
+            let Some(index) = scenario.find(&Operation::Migrate) else { return Ok(false) };
+            let Some((next, _)) = &scenario.next else { return Ok(false) };
             let mut direct = scenario.without(|step| step.what == Operation::Migrate);
             direct.journey = next.clone();
             let is_in_first_visit = |on: &Scenario| {

@@ -41,8 +41,8 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
 /// The console generates this condition for its *is in the next* operator.
 #[test]
 fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
-    let when = "T - duration('7d') <= now && (T > now || T.getHours() + T.getMinutes() + T.getSeconds() == 0 && T + duration('1d') > now)";
-    let when = when.replace('T', "timestamp(customer.x)");
+    let pattern = "T - duration('7d') <= now && (T > now || T.getHours() + T.getMinutes() + T.getSeconds() == 0 && T + duration('1d') > now)";
+    let when = pattern.replace('T', "timestamp(customer.x)");
     let moment = at("2d").to_string();
     for (value, later, expected) in [
         (&moment[..10], "1d", "yes"),

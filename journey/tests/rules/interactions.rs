@@ -13,8 +13,8 @@ fn every_example_passes() {
     let mut count = 0;
     let mut failures = Vec::new();
     for entry in fs::read_dir(&folder).expect("the folder") {
-        let name = entry.expect("an entry").file_name();
-        let name = name.to_string_lossy();
+        let file_name = entry.expect("an entry").file_name();
+        let name = file_name.to_string_lossy();
         let Some(stem) = name.strip_suffix(".test.yaml") else {
             continue;
         };

@@ -89,8 +89,8 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
 #[test]
 fn a_notice_passes_by_the_executions_that_do_not_name_it() {
     let listener = journey("entry: [{ joins: pro, per_day: 9 }]", "{ to: two, on: a.done }");
-    let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }");
-    let bystander = bystander.replace("journey: j", "journey: other");
+    let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }")
+        .replace("journey: j", "journey: other");
     events(
         &[&listener, &bystander],
         &[

@@ -53,12 +53,12 @@ fn text_that_is_compared_with_a_number_is_reported() {
     let numeric = CART
         .replace(r#"status == "paid""#, "status != -1")
         .replace(r#"customer.country == "US""#, "1.5 <= customer.country");
-    let expected = [
+    let comparisons = [
         ("entry[0].where", "signal.data.cart.total"),
         ("stages[0].transitions[2].when", "shop.order.status"),
         ("stages[0].transitions[2].when", "customer.country"),
     ];
-    let mut expected = expected.map(|(place, path)| {
+    let mut expected = comparisons.map(|(place, path)| {
         format!(
             "{place}: `{path}` is compared with a number, but it arrives as text (convert it with `double({path})`)"
         )

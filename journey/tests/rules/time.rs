@@ -88,8 +88,7 @@ fn a_journey_has_a_time_zone() {
         ("after: { days: 1, at: '15:00' }", "30h"),
         ("at: Crm.Visit.begins, when: now.getHours() + now.getHours('UTC') == 29", "30h"),
     ] {
-        let journey = stage(&format!("    transitions: [{{ to: end, {way} }}]"));
-        let journey = journey.replace(
+        let journey = stage(&format!("    transitions: [{{ to: end, {way} }}]")).replace(
             "stages:",
             "zone: Europe/Amsterdam\nvariables: { begins: { type: time, from: signal.data.begins } }\nstages:",
         );

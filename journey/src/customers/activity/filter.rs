@@ -100,6 +100,7 @@ impl Activity {
             .flat_map(|(kinds, _)| kinds)
             .filter_map(|kind| Some(self.signals.get(kind)?.last))
             .max();
+
         let mut tests = way.where_.iter().chain(&compiled.instance_key);
         let Some(filter) = Filter::of(compiled, way).filter(|_| self.watchers != 0) else {
             return LastActive {
@@ -107,6 +108,7 @@ impl Activity {
                 possible: latest,
             };
         };
+
         let key = filter.key();
         let matched = self
             .filtered
@@ -117,6 +119,7 @@ impl Activity {
         // evicted, in which case its time was no later than the oldest that remains.
         let dropped =
             self.filtered.values().copied().min().filter(|_| self.filtered.len() >= FILTERED_TIMES);
+
         LastActive {
             certain: matched.filter(|_| tests.all(reads_only_signal)),
             possible: matched.max(dropped.min(latest)),

@@ -24,6 +24,7 @@ pub fn settle(
     let mut assigned: Option<Customer> = None;
     let active = || executions.iter().filter(|e| !e.is_ended());
     let id = |execution: &Execution| execution.id(&adoption.workspace);
+
     for before in active() {
         let customer = assigned.as_ref().unwrap_or(customer);
         let Some(compiled) = catalog.version(&before.journey, before.version) else {
@@ -33,6 +34,7 @@ pub fn settle(
             JourneyState::Held | JourneyState::Dropped => Gate::Held,
             JourneyState::Active | JourneyState::Draining => Gate::Open,
         };
+
         let slot = (before.journey.clone(), before.instance.clone());
         let merging = Merging {
             catalog,
@@ -47,6 +49,7 @@ pub fn settle(
             cause: adoption.cause.as_deref(),
             moment: Moment { gate, ..moment },
         };
+
         let superseded = || adoption.superseded.iter();
         let events = match superseded().find(|s| s.ends == id(before)) {
             Some(ending) => merging.end(before, ending.continues.is_some()),
@@ -61,6 +64,7 @@ pub fn settle(
                 merging.survive(before, &others.collect::<Vec<_>>())
             }
         };
+
         if let Some(after) = customer.with_assignments(&before.journey, &events) {
             assigned = Some(after);
         }
@@ -70,5 +74,6 @@ pub fn settle(
             changed.push((state, events));
         }
     }
+
     changed
 }

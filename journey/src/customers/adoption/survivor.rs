@@ -170,9 +170,8 @@ impl<'a> Contest<'a> {
     fn compare(&self, a: &Entrant<'_>, b: &Entrant<'_>) -> Ordering {
         let by_row = self.is_after_row(a).cmp(&self.is_after_row(b));
         let position = |e: &Entrant<'_>| self.merge.positions.iter().find(|p| p.id == e.id);
-        let (Some(ours), Some(theirs)) = (position(a), position(b)) else {
-            return by_row;
-        };
+        let Some(ours) = position(a) else { return by_row };
+        let Some(theirs) = position(b) else { return by_row };
         let newer = a.run.version.max(b.run.version);
         let newer = self.catalog.version(&a.run.journey, newer);
         let by_stage = newer.and_then(|version| further(&version, &ours.stage, &theirs.stage));

@@ -258,6 +258,7 @@ impl DateEntries {
                 .filter_map(|date| Some((date.next?, *date)))
                 .min_by_key(|(due, _)| *due);
             let (due, mut state) = first.filter(|(due, _)| *due <= now)?;
+
             let key = state.key;
             let calendar = |fired| self.entry(customer, key)?.calendar(customer, fired);
             let mut signal = None;
@@ -272,6 +273,7 @@ impl DateEntries {
                     state.fired = Some(occurrence.mark());
                 }
             }
+
             let next = calendar(state.fired).and_then(|calendar| calendar.first_after(due));
             store(dates, state.armed_for(next));
             if signal.is_some() {

@@ -186,6 +186,7 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
         let message = format!("expected the keys `audience` and `when`, found {found}");
         return Err(vec![problem((root.line, root.column), "", message)]);
     };
+
     let mut fields = Fields::of(entries);
     let name = fields.required("audience", name);
     let zone = fields.optional("time_zone", reading::zone);
@@ -206,6 +207,7 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     let (Some(name), Some(when), []) = (name, when, fields.problems.as_slice()) else {
         return Err(fields.problems);
     };
+
     let names: Vec<Option<&String>> = when
         .builtins()
         .iter()
@@ -220,19 +222,22 @@ fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
         .flat_map(|name| reading::sources_of(name))
         .map(str::to_owned)
         .collect();
+
+    let feature = if fields.values.contains_key("new_customers") {
+        Feature::NewCustomers
+    } else if when.measures().iter().any(|m| m.reads_data() && !m.is_total()) {
+        Feature::HappenedConditions
+    } else {
+        Feature::Audiences
+    };
+
     Ok(Audience {
         key: Key::of(&name),
         name,
         title,
         description,
         settle: settle.unwrap_or(DEFAULT_SETTLE),
-        feature: match fields.values.contains_key("new_customers") {
-            true => Feature::NewCustomers,
-            false if when.measures().iter().any(|m| m.reads_data() && !m.is_total()) => {
-                Feature::HappenedConditions
-            }
-            false => Feature::Audiences,
-        },
+        feature,
         base: options.base,
         attributes,
         reads_everything,

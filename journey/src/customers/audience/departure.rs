@@ -151,6 +151,7 @@ impl Audiences {
         let Some(upgrade) = self.upgrade_after(memberships.record().position) else {
             return Ok(None);
         };
+
         let mut found: Option<Vec<Departure>> = None;
         let runs =
             record.executions.iter().filter(|run| !run.is_ended() && run.started.at < upgrade);
@@ -168,6 +169,7 @@ impl Audiences {
                 {
                     continue;
                 }
+
                 let notices = &fill.ok_or(Need::Fill)?.notices;
                 let [came, went] =
                     [&joined(audience), kind].map(|kind| notices.get(kind).copied().flatten());
@@ -180,6 +182,7 @@ impl Audiences {
                 }));
             }
         }
+
         Ok(found)
     }
 
@@ -223,10 +226,12 @@ impl Audiences {
         let before = customer.audiences.clone();
         let mut leaving = Vec::new();
         let mut kept = before.record().departures.clone();
+
         kept.retain_mut(|departure| {
             if self.settles_at(departure, customer).is_none_or(|due| due > now) {
                 return true;
             }
+
             departure.kind = DepartureKind::Settled;
             let exits = |e: &&Arc<Execution>| {
                 let version = catalog.version(&e.journey, e.version);
@@ -236,10 +241,12 @@ impl Audiences {
             leaving.extend(executions.iter().filter(exits).map(|e| ExecutionKey::of(e)));
             leaving.len() > known
         });
+
         if kept != before.record().departures {
             customer.audiences.edit().departures = kept;
             self.finish(customer, &before, now);
         }
+
         leaving.sort();
         leaving.dedup();
         leaving

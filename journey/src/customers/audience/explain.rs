@@ -59,6 +59,7 @@ impl Audience {
             Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
             Err(Miss::Error(error)) => return Verdict::Error(error),
         };
+
         // A count with missing signals is a lower bound: it can prove "at least two orders", but
         // not "at most two". With several such counts, the customer is never taken to be a member.
         let incomplete: BTreeSet<&String> = self
@@ -76,6 +77,7 @@ impl Audience {
                 .chain([Reading::Highest])
                 .all(|reading| holds(reading) == Ok(is_member))
         };
+
         match (is_member, incomplete.len()) {
             (true, 0) => Verdict::Member,
             (true, 1) if is_certain() => Verdict::Member,

@@ -53,6 +53,7 @@ impl Audiences {
         if self.is_current(customer) {
             return Fill::default();
         }
+
         let memberships = &customer.audiences;
         let position = memberships.record().position;
         let upgrade = self.upgrade_after(position);
@@ -61,6 +62,7 @@ impl Audiences {
                 || (self.tracked[&measure.key].revision > position
                     && memberships.tally(measure.key).is_none())
         };
+
         let from = self
             .all()
             .iter()
@@ -68,6 +70,7 @@ impl Audiences {
             .map(|saved| saved.at)
             .chain(upgrade)
             .min();
+
         let may_have_left = upgrade.is_some() && customer.runs.iter().any(|run| run.is_active());
         let heard = self.all().iter().filter(|saved| {
             may_have_left
@@ -78,6 +81,7 @@ impl Audiences {
         });
         let notices =
             heard.flat_map(|saved| [joined(&saved.audience.name), left(&saved.audience.name)]);
+
         Fill {
             notices: notices.map(|kind| (kind, None)).collect(),
             ..self.refill(customer, from.unwrap_or_default(), |measure| {

@@ -31,7 +31,8 @@ impl Audiences {
     ) -> Vec<(String, Time)> {
         let mut entries = self.dates.newly_armed(before.dates(), after);
         for entry in after.audiences.entries() {
-            if let (Some(saved), Some(next)) = (self.by_key(entry.key), entry.next)
+            if let Some(saved) = self.by_key(entry.key)
+                && let Some(next) = entry.next
                 && before.get(entry.key).is_none_or(|known| known.next != entry.next)
             {
                 let name = &saved.audience.name;

@@ -108,11 +108,13 @@ impl Audiences {
         if saved.is_empty() && dates.is_empty() {
             return Audiences::default();
         }
+
         saved.sort_by(|a, b| a.audience.name.cmp(&b.audience.name));
         let resumed_at = resumed.map_or(0, |(position, _)| position);
         let mut identity = vec![dates.fingerprint(), resumed_at];
         let upgraded_at = dates.upgraded.map(|(position, _)| position);
         identity.extend(upgraded_at);
+
         let mut index = Audiences {
             position: dates.newest().max(resumed_at).max(upgraded_at.unwrap_or(0)),
             dates,
@@ -123,6 +125,7 @@ impl Audiences {
             index.add(place, one);
             identity.extend([u64::from(one.audience.key().0), one.revision]);
         }
+
         let bytes: Vec<u8> = identity.iter().flat_map(|n| n.to_be_bytes()).collect();
         index.fingerprint = xxhash_rust::xxh3::xxh3_64(&bytes).max(1);
         index.saved = saved;
@@ -233,6 +236,7 @@ impl Audiences {
             .map(|saved| &*saved.audience)
             .filter(|other| other.name != new.name)
             .collect();
+
         if others.len() >= MAX_AUDIENCES {
             return Err(format!(
                 "a workspace can have at most {MAX_AUDIENCES} audiences; delete one first"
@@ -244,6 +248,7 @@ impl Audiences {
                 new.name, other.name
             ));
         }
+
         let totals: BTreeSet<u64> = others
             .into_iter()
             .chain([new])
@@ -258,6 +263,7 @@ impl Audiences {
                 totals.len()
             ));
         }
+
         Ok(())
     }
 }

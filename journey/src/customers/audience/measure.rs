@@ -111,9 +111,11 @@ impl Measure {
             MeasureKind::Sum(value) => ("sum", Some(value.source.as_str())),
         };
         let condition_text = condition.as_ref().map(|c| c.source.as_str());
+
         let mut arguments = vec![signal_type.clone()];
         arguments.extend(period.map(|period| period.to_string()));
         arguments.extend(value.into_iter().chain(condition_text).map(str::to_owned));
+
         // Records store the hash of this text, so it must never change.
         let mut identity = match (&kind, period) {
             (MeasureKind::Happened, _) | (_, None) => match condition_text {
@@ -127,6 +129,7 @@ impl Measure {
                 condition_text.unwrap_or_default()
             ),
         };
+
         let mut options = options.clone();
         let reads_zone = condition.as_ref().is_some_and(Expression::reads_zone)
             || matches!(&kind, MeasureKind::Sum(value) if value.reads_zone());
@@ -137,6 +140,7 @@ impl Measure {
             }
             _ => options.base.zone = jiff::tz::TimeZone::UTC,
         }
+
         Measure {
             text: format!("{name}({})", arguments.join(", ")),
             key: xxhash_rust::xxh3::xxh3_64(identity.as_bytes()),
@@ -353,6 +357,7 @@ impl Measure {
         let counted = tally.map_or(&[][..], |tally| &tally.slots[self.expired(tally, now)..]);
         let total = (!counted.is_empty())
             .then(|| counted.iter().fold(0_i64, |total, slot| total.saturating_add(slot.1)));
+
         let is_complete = |from: Time| from <= now;
         if total.is_none()
             && self.has_period()
@@ -360,6 +365,7 @@ impl Measure {
         {
             return Err(Miss::Unknown(vec![self.text.clone()]));
         }
+
         let lowest = total.unwrap_or(0);
         let amount = match reading {
             Reading::AtLeast(bound) if self.has_failed(memberships, now) => match self.kind {
@@ -369,6 +375,7 @@ impl Measure {
             Reading::Highest if self.is_incomplete(memberships, now) => ANY_NUMBER,
             _ => lowest,
         };
+
         Ok(match self.kind {
             MeasureKind::Happened if total.is_none() && self.is_incomplete(memberships, now) => {
                 return Err(Miss::Unknown(vec![self.text.clone()]));
@@ -449,6 +456,7 @@ impl Measure {
                 "{text} is unknown, because it cannot be computed for the signal at {failed}; check that signal's data"
             );
         }
+
         let latest = tally.and_then(|tally| tally.slots.first());
         match (self.read(memberships, now, Reading::Lowest), latest) {
             (Err(_), _) => match self.complete_from(memberships) {

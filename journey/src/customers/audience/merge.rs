@@ -13,14 +13,17 @@ impl Audiences {
         if self.is_empty() {
             return;
         }
+
         let other = self.caught_up_without_history(other, now);
         let before = merged.audiences.clone();
         let theirs = other.audiences.record();
         self.stamp(merged);
+
         let record = merged.audiences.edit();
         let known = record.known_since.into_iter().chain(theirs.known_since);
         record.known_since = Some(known.min().unwrap_or(now));
         record.departures.extend(&theirs.departures);
+
         for tally in &theirs.tallies {
             let Some(tracked) = self.tracked.get(&tally.key) else {
                 continue;
@@ -32,9 +35,11 @@ impl Audiences {
                 tracked.measure.add(ours, *slot, *amount);
             }
         }
+
         for saved in self.all() {
             let key = saved.audience.key();
             let (member, next) = saved.audience.assess(merged, now);
+
             let sides = [before.get(key), other.audiences.get(key)];
             let sides = || sides.into_iter().flatten();
             // The merged customer takes over both records' executions. If journeys were told that
@@ -42,6 +47,7 @@ impl Audiences {
             let announced = sides().any(|side| side.announced);
             let agreeing =
                 sides().filter(|side| side.member == member && side.announced == announced);
+
             let mut entry = Membership::outside(key, now);
             if let Some(unchanged) = agreeing.min_by_key(|side| side.since) {
                 entry = *unchanged;
@@ -54,9 +60,11 @@ impl Audiences {
             }
             merged.audiences.edit().store(Membership { next, ..entry });
         }
+
         let mut dates = before.dates().to_vec();
         self.dates.merge(merged, &mut dates, &theirs.dates, now);
         merged.audiences.edit().dates = dates;
+
         self.finish(merged, &before, now);
     }
 

@@ -47,6 +47,7 @@ impl Audiences {
         if before.due().is_none_or(|due| due > now) {
             return None;
         }
+
         let resumed = self.resumed.map_or(Time(i64::MIN), |(_, at)| at);
         let drop_before = now.plus(Span(-LATEST_NOTICE.0)).max(resumed);
         let mut due: Vec<(Time, Membership)> = before
@@ -58,6 +59,7 @@ impl Audiences {
         // A customer who moves from one audience to another leaves first, so that a journey can end
         // before it starts again.
         due.sort_by_key(|(due, entry)| (*due, entry.member));
+
         let record = customer.audiences.edit();
         let mut signal = None;
         for (due, mut entry) in due {
@@ -70,18 +72,22 @@ impl Audiences {
                 record.store(entry);
                 continue;
             }
+
             record.store(entry);
             signal = self.by_key(entry.key).map(|saved| notice(&saved.audience.name, &entry));
             break;
         }
+
         if signal.is_none() {
             let mut dates = before.dates().to_vec();
             let mut dropped = record.dropped;
             signal = self.dates.take_due(customer, &mut dates, now, drop_before, &mut dropped);
             let record = customer.audiences.edit();
-            (record.dates, record.dropped) = (dates, dropped);
+            record.dates = dates;
+            record.dropped = dropped;
         }
         self.finish(customer, &before, now);
+
         // Strip the identifiers: they would count as the customer's newest, and could bring back an
         // old address.
         signal.map(|signal| Signal { identifiers: Vec::new(), ..signal })

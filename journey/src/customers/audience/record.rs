@@ -39,7 +39,9 @@ impl Membership {
 
     /// Records a change. Journeys will be notified only if its cause is [`Cause::Live`].
     pub(super) fn change(&mut self, member: bool, cause: Cause, at: Time) {
-        (self.member, self.cause, self.since) = (member, cause, at);
+        self.member = member;
+        self.cause = cause;
+        self.since = at;
         if cause != Cause::Live {
             self.announced = member;
         }
@@ -194,8 +196,8 @@ impl Memberships {
 impl Record {
     /// Returns the tally for `key`, creating it if necessary.
     pub(super) fn tally_mut(&mut self, key: u64) -> &mut Tally {
-        let place = self.tallies.binary_search_by_key(&key, |tally| tally.key);
-        let place = place.unwrap_or_else(|place| {
+        let found = self.tallies.binary_search_by_key(&key, |tally| tally.key);
+        let place = found.unwrap_or_else(|place| {
             self.tallies.insert(place, Tally::new(key));
             place
         });

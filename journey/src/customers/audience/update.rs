@@ -125,9 +125,11 @@ impl Audiences {
         if self.is_empty() || !self.is_current(customer) {
             return false;
         }
+
         let occurred = signal.time.map_or(now, |time| time.min(now));
         let known_since = customer.audiences.record().known_since;
         let is_earliest = known_since.is_none_or(|since| occurred < since);
+
         let mut affected = BTreeSet::new();
         let mut moves_dates = known_since.is_none();
         let identifiers = change.identifiers.iter().map(|identifier| &identifier.name);
@@ -137,8 +139,10 @@ impl Audiences {
             affected.extend(self.by_any_attribute.iter().copied());
             moves_dates |= self.dates.reads(name);
         }
+
         let readers = self.by_type.get(&signal.kind);
         affected.extend(readers.iter().flat_map(|r| &r.audiences).copied());
+
         if is_earliest {
             let has_period =
                 |saved: &Saved| saved.audience.measures().iter().any(|m| m.has_period());
@@ -148,6 +152,7 @@ impl Audiences {
         } else if affected.is_empty() && !moves_dates {
             return false;
         }
+
         let customer = Arc::make_mut(customer);
         let before = customer.audiences.clone();
         let record = customer.audiences.edit();
@@ -158,6 +163,7 @@ impl Audiences {
             let measure = &self.tracked[key].measure;
             measure.count(record.tally_mut(*key), Some(signal), occurred);
         }
+
         let is_live = !signal.history && signal.kind != IMPORTED && is_recent(occurred, now);
         let cause = if is_live { Cause::Live } else { Cause::Past };
         for place in affected {
@@ -166,6 +172,7 @@ impl Audiences {
         if moves_dates {
             self.rearm(customer, now);
         }
+
         self.finish(customer, &before, now)
     }
 
@@ -179,6 +186,7 @@ impl Audiences {
         let record = customer.audiences.edit();
         let position = record.position;
         let changed_at = record.at;
+
         record.entries.retain(|e| self.by_key(e.key).is_some());
         // A gap is a stretch of missing history. A join that happens only because a gap has aged
         // out must not start a journey (see `cause_of_due`). For a tally that no audience uses any
@@ -188,16 +196,19 @@ impl Audiences {
             record.tallies.iter().any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
         self.take_fill(customer, fill, now);
+
         for saved in self.all() {
             let newest =
                 self.resumed.max(self.dates.upgraded).max(Some((saved.revision, saved.at)));
             let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
                 continue;
             };
+
             // Never evaluate as of a time before the record's last change. A shard owner with a
             // stale catalog may have announced changes after this revision was saved, and they
             // would be announced again.
             let at = at.max(changed_at).min(now);
+
             // First apply any change that was already due under the previous revision, so that it
             // is not attributed to the new revision.
             let entry = customer.audiences.get(saved.audience.key()).copied();
@@ -212,8 +223,10 @@ impl Audiences {
                 let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
                 set(saved, customer, (!entry.member, None), cause, due);
             }
+
             evaluate(saved, customer, Cause::Definition, at);
         }
+
         let mut dates = customer.audiences.dates().to_vec();
         self.dates.catch_up(customer, &mut dates, position);
         customer.audiences.edit().dates = dates;

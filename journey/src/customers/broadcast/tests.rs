@@ -92,7 +92,8 @@ fn broadcasts_never_displace_other_runs() {
             Event { number: 0, at: Time(at as i64), occurred: Time(at as i64), what: started };
         customer.note(&journey, None, 1, &event);
         let run = customer.runs.last_mut().unwrap();
-        (run.status, run.ended) = (Status::Completed, Some(event.at));
+        run.status = Status::Completed;
+        run.ended = Some(event.at);
     };
     for n in 0..limits::RUNS {
         complete(format!("j{n}"), n);

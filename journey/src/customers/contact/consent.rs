@@ -155,12 +155,14 @@ pub(crate) fn apply(
     if !may_change(signal) {
         return Vec::new();
     }
+
     let mut set = |name: &str, value, occurred| {
         let attribute = Attribute { value, occurred };
         if customer.attributes.get(name) != Some(&attribute) {
             change.attributes.insert(name.to_owned(), attribute);
         }
     };
+
     let mut notes = Vec::new();
     if opts_out(signal) {
         if resubscribed_at(customer).is_some_and(|consent| consent > occurred) {
@@ -203,6 +205,7 @@ pub(crate) fn apply(
         // A blank value must not clear an opt-out that is stored under another spelling.
         set(UNSUBSCRIBED, Value::Bool(true), opt_out);
     }
+
     if signal.attributes.contains_key(RESUBSCRIBED_AT) {
         notes.push(format!(
             "`{RESUBSCRIBED_AT}` was ignored: only a signal of type `{SUBSCRIBED_SIGNAL}` sets it"

@@ -23,6 +23,7 @@ impl Screen<'_> {
         let Some(version) = version.filter(|_| !ignores_exits) else {
             return Standing::Wanted;
         };
+
         let mut standing = Standing::Wanted;
         for exit in &version.exit {
             for kind in &exit.on {
@@ -47,6 +48,7 @@ impl Screen<'_> {
                 }
             }
         }
+
         standing
     }
 

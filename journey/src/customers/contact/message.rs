@@ -157,6 +157,7 @@ fn withdrawn(
     let Place { stage, part, .. } = Place::parse(&action.place);
     let origin = stage.and_then(|name| stage_named(compiled, name));
     let here = &execution.visit.stage;
+
     if let Some(stage) = origin
         && stage.name != *here
     {
@@ -169,9 +170,11 @@ fn withdrawn(
             return Some(format!("the customer has left the stage `{}`", stage.name));
         }
     }
+
     if action.options.required && action.options.only_in_stage != Some(true) {
         return None;
     }
+
     // Messages that the ending itself caused are still sent: the last stage's `leave` actions, and
     // the actions of a journey deadline, which belong to no stage.
     let on_leaving = part == Part::Leave && stage == Some(here);

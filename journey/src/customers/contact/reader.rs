@@ -50,10 +50,12 @@ impl Reader {
             let fixed = action.to.as_ref().map_or("", |to| &to.source);
             return if is_own_address(fixed, customer) { Reader::Customer } else { Reader::Other };
         };
+
         // Liquid tags can assign variables, whose names say nothing about whose address they hold.
         if computed.needs_liquid() && computed.source.contains("{%") {
             return Reader::Unconfirmed;
         }
+
         let has_address = customer.address("email").is_some();
         let judge = |path: &str| match Wording::of(path) {
             Wording::Own if !has_address || path.starts_with("customer.") => Reader::Customer,
@@ -64,6 +66,7 @@ impl Reader {
                 Reader::Unconfirmed
             }
         };
+
         // With a fallback or a condition, any of the values may have supplied the address.
         let has_literal = bare(&computed.source).contains('@');
         paths(&computed.source)
@@ -149,8 +152,8 @@ impl Wording {
     }
 
     fn of_word(word: &str) -> Wording {
-        let word = word.to_lowercase();
-        let word = word.trim_end_matches("address").trim_end_matches("email");
+        let lowercase = word.to_lowercase();
+        let word = lowercase.trim_end_matches("address").trim_end_matches("email");
         let is_in = |list: &str| list.split(' ').any(|listed| listed == word);
         let mut long_roles = ROLES.split(' ').filter(|role| role.len() > 4);
         if word.is_empty() || is_in(ADDRESS_WORDS) || is_in(OWN_WORDS) {
@@ -234,6 +237,7 @@ mod tests {
             );
             let compiled = Journey::compile(&text, &Known::default()).expect(to).compiled;
             let action = compiled.actions().next().unwrap();
+
             let found = [&ann, &anonymous].map(|who| Reader::of(action, who, "bo@example.com"));
             assert_eq!(found, expected, "{to}");
             assert_eq!(Reader::of(action, &ann, "Ann <ANN@example.org>"), Own, "{to}");

@@ -106,12 +106,14 @@ impl Screen<'_> {
             | Destination::Journeys
             | Destination::Log => return Screened::new(Audience::System, Standing::Wanted),
         }
+
         let version = self.version_of(owed);
         let defined = version.as_deref().and_then(|v| message::action_at(v, &action.place));
         let (Some(version), Some(defined)) = (&version, defined) else {
             let paused = Standing::Paused("paused: this node cannot read the journey's version");
             return Screened::new(Audience::Customer, paused);
         };
+
         let recipient = self.recipient(version, defined, action);
         let readdressed = recipient.clone().ok().flatten();
         let (audience, standing) = if message::is_internal(defined, self.customer) {
@@ -194,6 +196,7 @@ impl Screen<'_> {
         let on_channel = |other: &Owed| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
+
         // An earlier message may be stuck behind another action in its list, such as a worker call
         // or a failing webhook. That could take days, so let this message overtake it.
         let is_slow = |action: &Owed| {
@@ -204,12 +207,14 @@ impl Screen<'_> {
             predecessors(self.execution, earlier)
                 .any(|first| first.attempts > 0 || (!on_channel(first) && is_slow(first)))
         };
+
         let is_internal = |earlier: &Owed| {
             let version = self.version_of(earlier);
             let defined =
                 version.as_deref().and_then(|v| message::action_at(v, &earlier.action.place));
             defined.is_none_or(|defined| message::is_internal(defined, self.customer))
         };
+
         // Don't queue behind a postponed message either. The contact policy will postpone this one
         // too, which starts its `max_delay` and unblocks the actions after it.
         let mut earlier = self
@@ -274,6 +279,7 @@ fn has_old_address(
         let now = text.value(&version.base, scope);
         now.is_ok_and(|now| body.contains(&now.to_json()))
     };
+
     let reads =
         |e: &Expression, name: &str| e.builtins().iter().any(|path| path.0 == ["customer", name]);
     let mentions = |text: &Template, name: &str| text.expressions().any(|e| reads(e, name));
@@ -281,6 +287,7 @@ fn has_old_address(
     let Some(name) = ADDRESSES.into_iter().rev().find(is_used) else {
         return false;
     };
+
     let address = scope.customer.field(name).filter(|value| !is_blank(value));
     let is_removed = address.is_none();
     // Liquid's `capture` and `append` join the address with other values, so the result can change
@@ -291,10 +298,12 @@ fn has_old_address(
             value.to_text().contains(&address.to_text()) && !is_absent(address)
         })
     };
+
     texts.iter().filter(|text| mentions(text, name)).any(|text| {
         // A blank value cannot be searched for in the body. The whole text must be rendered again
         // and compared, which works only if it reads nothing but the customer.
         let is_comparable = text.expressions().all(reads_only_customer);
+
         // Check only the expressions that are actually rendered. One in an unused fallback or
         // branch cannot show that the address has changed.
         let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
@@ -307,6 +316,7 @@ fn has_old_address(
                     Err(miss) => matches!(miss, Miss::Unknown(_)),
                 }
         };
+
         // If the address was removed, `{% if customer.phone %}` now skips the expression that
         // printed it, so `readings` would not show the change.
         let may_be_skipped = is_removed && is_comparable && text.needs_liquid();

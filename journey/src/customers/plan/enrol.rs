@@ -80,10 +80,12 @@ impl Enrolment<'_> {
         if !self.again && runs().next().is_some() {
             return Err(Obstacle::WasInJourney);
         }
+
         let live = catalog.entering(self.journey, &customer.key);
         let (version, compiled) = live
             .filter(|_| catalog.state(self.journey) == JourneyState::Active)
             .ok_or(Obstacle::Closed)?;
+
         let notice = Signal {
             id: String::new(),
             source: String::new(),
@@ -103,11 +105,13 @@ impl Enrolment<'_> {
             Ok(Admission::NoMatch) if !has_rule => (0, None),
             Ok(Admission::NoMatch) | Err(_) => return Err(Obstacle::Conditions),
         };
+
         let instance = match super::instance_of(&compiled, customer, &notice, at) {
             super::Instance::Known(instance) => instance,
             super::Instance::Unknown => None,
             super::Instance::Wrong(_) => return Err(Obstacle::Conditions),
         };
+
         let last = runs().filter(|run| run.instance == instance).max_by_key(|run| run.run);
         if last.is_some_and(|last| reentry_refuses(compiled.reentry, last, at).is_some()) {
             return Err(Obstacle::Reentry);
@@ -115,6 +119,7 @@ impl Enrolment<'_> {
         if customer.runs.iter().filter(|run| run.is_active()).count() >= limits::ACTIVE_EXECUTIONS {
             return Err(Obstacle::TooManyExecutions);
         }
+
         let known = last.map_or(0, |last| last.run);
         Ok(PlanPart::Enter {
             journey: self.journey.to_owned(),

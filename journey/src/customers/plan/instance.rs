@@ -28,6 +28,7 @@ pub(crate) fn instance_of(
     if let Some(instance) = sender::instance(signal, &compiled.name) {
         return instance;
     }
+
     let scope = Scope { signal: Some(signal), customer, execution: None, now: at };
     let text = match key.eval(&compiled.base, &scope) {
         Err(Miss::Unknown(_)) | Ok(Value::Null) => return Instance::Unknown,
@@ -43,6 +44,7 @@ pub(crate) fn instance_of(
             return Instance::Wrong("instance_key: expected text or a whole number".to_owned());
         }
     };
+
     if text.is_empty() || text.len() > limits::INSTANCE_KEY_BYTES {
         return Instance::Wrong(format!(
             "instance_key: {} bytes: expected 1 to {}",

@@ -34,6 +34,7 @@ impl<'a> Runs<'a> {
 /// other `listening` journey.
 pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&'a str, Runs<'a>)> {
     let mut groups: Vec<(&str, Runs<'_>)> = Vec::with_capacity(runs.len() + listening.len());
+
     // Most journeys have one run. A hash that has not been seen proves that the journey is new,
     // which saves searching `groups`.
     let mut seen = [false; HASHES];
@@ -47,12 +48,14 @@ pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&
             groups.push((journey, Runs::AtMostOne(run)));
         }
     };
+
     // Skip ended broadcasts, or every receipt would list all the broadcasts that the customer has
     // had. Doing this in a separate pass lets the CPU fetch many runs from memory at once.
     let mut listed = Vec::with_capacity(runs.len());
     listed.extend(runs.iter().filter(|run| {
         of_journey(&run.journey).is_none() || run.is_active() || listening.contains(&run.journey)
     }));
+
     for run in listed {
         add(&run.journey, Some(run));
     }

@@ -47,15 +47,19 @@ impl Queue<'_> {
         if !self.is_open() {
             return None;
         }
+
         let catalog = self.catalog;
         let customer = self.customer;
         let queue = Vec::from_iter(customer.waiting_for(self.journey));
         let mut step = Taken { journey: self.journey.to_owned(), ..Taken::default() };
         if catalog.state(self.journey) == JourneyState::Dropped {
-            (step.spends_entry, step.removed) = (queue.first()?.entry.is_some(), vec![0]);
+            step.spends_entry = queue.first()?.entry.is_some();
+            step.removed = vec![0];
             return Some(step);
         }
+
         let (_, live) = catalog.entering(self.journey, &customer.key)?;
+
         // For each run: its version, the index of the last signal that `is_urgent` for it (computed
         // on demand), and whether an earlier signal is staying queued for it.
         let mut runs = Vec::from_iter(self.runs().filter_map(|run| {
@@ -64,6 +68,7 @@ impl Queue<'_> {
         // The instance keys of the entry signals that must stay queued. Later signals for those
         // instances stay too, for the runs that the entries will start.
         let mut entering: Vec<Option<String>> = Vec::new();
+
         for (waiting, index) in queue.iter().zip(0..) {
             let instance = instance(&live, customer, waiting);
             let follows_entry = entering.iter().any(|i| instance.is_none() || *i == instance);
@@ -82,6 +87,7 @@ impl Queue<'_> {
                     *last_urgent.get_or_insert_with(|| queue.iter().rposition(is_urgent))
                         > Some(index as usize)
                 };
+
                 let is_ready = if *is_delayed {
                     is_urgent(waiting)
                 } else {
@@ -90,9 +96,11 @@ impl Queue<'_> {
                 if is_ready || (waiting.entry.is_some() && is_overtaken()) {
                     step.received.push(run.run_hash());
                 } else {
-                    (*is_delayed, stays) = (true, true);
+                    *is_delayed = true;
+                    stays = true;
                 }
             }
+
             let is_received = !step.received.is_empty();
             step.spends_entry = waiting.entry.is_some()
                 && (is_received || !stays || live.reentry == Reentry::Concurrent);
@@ -104,6 +112,7 @@ impl Queue<'_> {
                 entering.push(instance);
             }
         }
+
         (!step.removed.is_empty()).then_some(step)
     }
 }

@@ -55,6 +55,7 @@ fn too_large(text: &str) -> Option<&str> {
                 {
                     i += 1;
                 }
+
                 let number = &text[start..i];
                 if i - start >= 19
                     && !number.contains(['.', 'e', 'E'])
@@ -276,12 +277,14 @@ mod tests {
             assert_eq!(found.to_bits(), expected.to_bits(), "{text}: {found}");
             assert_eq!(Value::Double(found).to_json(), text);
         }
+
         let mut bits: u64 = 0x9E37_79B9_7F4A_7C15;
         for _ in 0..2_000 {
             // Random bit patterns (xorshift) cover all exponents.
             bits ^= bits << 13;
             bits ^= bits >> 7;
             bits ^= bits << 17;
+
             let value = Value::Double(f64::from_bits(bits));
             if f64::from_bits(bits).is_finite() {
                 let json = value.to_json();

@@ -21,11 +21,13 @@ impl DecisionBuilder<'_> {
         let Some(owed) = self.state.owed.iter().find(current).cloned() else {
             return;
         };
+
         // Actions that follow from this result belong to the same trace.
         self.trace = owed.action.trace.as_deref().copied();
         let is_outdated = self.state.is_outdated(number);
         let postponed = matches!(result, AttemptResult::Postponed { .. });
         let mut given = None;
+
         let (outcome, status) = match result {
             AttemptResult::Retry { error, next } => {
                 self.emit(EventKind::Attempted {
@@ -60,6 +62,7 @@ impl DecisionBuilder<'_> {
             AttemptResult::Failed { error } => (ActionOutcome::Failed { error }, "failed"),
             AttemptResult::Skipped { reason } => (ActionOutcome::Skipped { reason }, "skipped"),
         };
+
         let error = match &outcome {
             ActionOutcome::Failed { error } => Some(error.clone()),
             ActionOutcome::Done { .. } | ActionOutcome::Skipped { .. } => None,
@@ -74,9 +77,11 @@ impl DecisionBuilder<'_> {
                 action: Some(number),
             });
         }
+
         if self.state.is_ended() || is_outdated {
             return;
         }
+
         if let Some(name) = &owed.action.awaited {
             if let Some(result) = given {
                 self.set_fact(result_path(name), result);
@@ -86,6 +91,7 @@ impl DecisionBuilder<'_> {
         if let Some(error) = error {
             self.failed(&owed, &error);
         }
+
         // Re-evaluate the conditions with the action's result. If the execution is held, `go_on`
         // leaves that until it is resumed.
         if self.unsettled && !self.state.is_ended() {
@@ -98,6 +104,7 @@ impl DecisionBuilder<'_> {
         if !self.compiled.listens.contains(ACTION_FAILED) {
             return;
         }
+
         let text = |t: &str| Value::String(t.to_owned());
         let name = owed.action.awaited.as_deref().unwrap_or_default();
         let data = [
@@ -118,6 +125,7 @@ impl DecisionBuilder<'_> {
             trace: self.trace,
             address_time: None,
         };
+
         if self.must_wait() {
             self.queue(&signal);
         } else {

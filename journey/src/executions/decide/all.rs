@@ -62,12 +62,15 @@ impl DecisionBuilder<'_> {
                 *signal = noted;
             }
         }
+
         signals.push(fitting);
+
         // Fill the entries that have a condition first, so that `why` lists the least restrictive
         // ones as still missing.
         let mut order: Vec<usize> = (0..kinds.len()).collect();
         order.sort_by_key(|entry| transition.trigger.filter(*entry).is_none());
         let entry = newly_satisfied(&signals, satisfied, &order);
+
         let repeats_a_type = (1..kinds.len()).any(|n| kinds[..n].contains(&kinds[n]));
         let note = (entry.is_some() && repeats_a_type)
             .then(|| Progress::Matched(signals).note(&transition.place));

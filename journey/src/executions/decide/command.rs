@@ -38,6 +38,7 @@ impl DecisionBuilder<'_> {
                 | CommandKind::RetryAction { .. }
                 | CommandKind::RetryFailed { .. }
         );
+
         match &command.what {
             CommandKind::Override { to, run_actions } => self.override_to(to, *run_actions, by),
             CommandKind::Migrate(_) => {

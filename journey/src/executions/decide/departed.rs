@@ -52,7 +52,8 @@ impl DecisionBuilder<'_> {
         self.events.truncate(exit.events);
         // If an edit to the audience removed the customer, the run counts as timed out, and never
         // as a conversion.
-        (self.state, self.by_timer) = (exit.state, exit.is_redefined);
+        self.state = exit.state;
+        self.by_timer = exit.is_redefined;
         let outcome = exit.outcome.filter(|outcome| !exit.is_redefined || outcome != CONVERTED);
         self.cancel_tasks();
         self.end(Status::Exited, outcome, None);

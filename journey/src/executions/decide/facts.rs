@@ -89,12 +89,14 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
+
         // A late signal must not overwrite a value copied from a newer one. Accumulators, which
         // read `vars`, are exempt because they must count every signal.
         let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
         }
+
         let place = Part::Variable(&variable.name).of(None);
         let value = match from.eval(&self.compiled.base, &self.scope(signal)) {
             Ok(value) => value,
@@ -111,6 +113,7 @@ impl DecisionBuilder<'_> {
                 return;
             }
         };
+
         let known = self.state.vars.get(&variable.name);
         if known.is_some_and(|known| known.same(&value)) {
             if follows {
@@ -119,6 +122,7 @@ impl DecisionBuilder<'_> {
             self.variable_set(&variable.name);
             return;
         }
+
         match self.room(&variable.name, &value, known) {
             Ok(()) => {
                 self.variable_set(&variable.name);

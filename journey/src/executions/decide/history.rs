@@ -58,6 +58,7 @@ impl DecisionBuilder<'_> {
             self.count_after(timer, replay.until);
             return;
         }
+
         // Reaching the visit limit suggests a loop of timed transitions. Skip ahead to
         // `replay.until`, as after a long outage.
         self.rewind(replay.until.max(began), replay);
@@ -66,6 +67,7 @@ impl DecisionBuilder<'_> {
             limits::HISTORY_VISITS
         );
         self.incident(Part::History.of(None), message);
+
         if timer.due > began {
             self.fire(timer);
         } else {

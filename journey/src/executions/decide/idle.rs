@@ -127,6 +127,7 @@ impl<'a> DecisionBuilder<'a> {
         else {
             return;
         };
+
         let next = self
             .customer
             .activity

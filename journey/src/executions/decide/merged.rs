@@ -74,6 +74,7 @@ impl Merging<'_> {
     pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
+
         let mut rivals = Vec::new();
         for other in others {
             let version = self.catalog.version(&other.state.journey, other.state.version);
@@ -82,11 +83,13 @@ impl Merging<'_> {
                 rivals.extend(version.map(|version| (other.state, version)));
             }
         }
+
         deciding.count_missed(self.other_side, &rivals);
         if let Some(kind) = self.cause {
             deciding.count_imminent(kind);
         }
         deciding.credit_milestones(self.milestones);
+
         if deciding.is_before_start() {
             deciding.changed |= others.iter().any(|other| other.is_rival);
             deciding.leave_wake();
@@ -111,9 +114,12 @@ impl DecisionBuilder<'_> {
         catalog: &dyn Catalog,
     ) {
         let state = other.state;
-        if let (Some(hold), None) = (&state.hold, &self.state.hold) {
+        if let Some(hold) = &state.hold
+            && self.state.hold.is_none()
+        {
             self.emit(EventKind::Held { actor: hold.actor.clone(), reason: hold.reason.clone() });
         }
+
         let mut patterns = BTreeMap::new();
         if other.is_rival {
             self.inherit_values(state);
@@ -121,6 +127,7 @@ impl DecisionBuilder<'_> {
                 patterns = self.inherit_progress(state, version);
             }
         }
+
         // If `other` ends because the journey was already finished, its older queued signals belong
         // to that finished case, such as an earlier purchase. Inherit only the signals that
         // occurred after this run began.
@@ -139,6 +146,7 @@ impl DecisionBuilder<'_> {
         {
             signal_times.clear();
         }
+
         if !self.has(Feature::MergeInheritance) {
             return;
         }
@@ -165,8 +173,9 @@ impl DecisionBuilder<'_> {
     fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
         let mut assigned = assigned.clone();
         if assigned.target.is_none() {
-            let version = catalog.version(&run.journey, assigned.version);
-            let version = version.filter(|version| version.goal.is_some());
+            let version = catalog
+                .version(&run.journey, assigned.version)
+                .filter(|version| version.goal.is_some());
             assigned.credited |= run.goal.is_some() || version.is_none();
             assigned.target = version.map(|v| self.target(&v, run.started.occurred, None));
         }
@@ -177,6 +186,7 @@ impl DecisionBuilder<'_> {
     fn inherit_values(&mut self, other: &Execution) {
         let compiled = self.compiled;
         let earliest = self.is_of_the_past(other).then_some(self.state.started.occurred);
+
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
             // Action results are not inherited, because they belong to the run that performed the
             // action.
@@ -194,6 +204,7 @@ impl DecisionBuilder<'_> {
                 Err(full) => self.incident(Part::Facts.of(None), format!("fact `{path}` {full}")),
             }
         }
+
         for variable in &compiled.variables {
             match &variable.from {
                 Some(from) if from.uses("vars") => {}
@@ -211,9 +222,8 @@ impl DecisionBuilder<'_> {
 
     fn inherit_variable(&mut self, variable: &Variable, other: &Execution) {
         let name = &variable.name;
-        let (Some(value), Some(since)) = (other.vars.get(name), other.value_since(name)) else {
-            return;
-        };
+        let Some(value) = other.vars.get(name) else { return };
+        let Some(since) = other.value_since(name) else { return };
         let known = self.state.vars.get(name);
         let value = fit(variable.kind, value.clone(), &self.compiled.base, &self.state).ok();
         let Some(value) = value.filter(|value| self.room(name, value, known).is_ok()) else {

@@ -77,6 +77,7 @@ impl DecisionBuilder<'_> {
         by: By,
     ) -> Result<Vec<TimerChange>, Refusal> {
         self.require(Feature::Migration)?;
+
         let migration = versions.migration;
         let stage = stage_named(versions.old, &before.visit.stage);
         let Some(old) = stage.filter(|_| before.version == migration.from) else {
@@ -85,9 +86,11 @@ impl DecisionBuilder<'_> {
                 before.version, migration.from
             )));
         };
+
         versions.check()?;
         let new = versions.target(&old.name)?;
         self.fill(versions, filled)?;
+
         let transfer = Transfer::of(versions, before, self.scope(None), (old, new), filled);
         let updates = self.has(Feature::MigratedActions);
         self.emit(EventKind::Migrated(Box::new(Migrated {
@@ -108,13 +111,16 @@ impl DecisionBuilder<'_> {
         for (place, progress) in &filled.notes {
             self.emit(progress.note(place));
         }
+
         self.clear_superseded();
         for (place, message) in transfer.errors {
             self.incident(place, message);
         }
+
         // Reminders are always rescheduled, because a timer sends nothing unless its time matches a
         // round of the new definition.
         self.arm_reminders();
+
         let mut changes = timer_changes(before, &self.state, &transfer.places);
         changes.extend(
             transfer
@@ -131,30 +137,35 @@ impl DecisionBuilder<'_> {
         let no_room = |name: &str, why: String| {
             Refusal::new(format_args!("version {to} needs `{name}`, which {why}"))
         };
+
         for (path, fact) in &filled.facts {
             let known = self.state.facts.get(path).map(|fact| &fact.value);
             self.room(path, &fact.value, known).map_err(|why| no_room(path, why))?;
             self.set_fact_of(path.clone(), fact.value.clone(), Some(fact.occurred));
         }
+
         for variable in &versions.new.variables {
             let name = &variable.name;
             let known = self.state.vars.get(name);
             let Some(value) = filled.vars.get(name).or(known) else {
                 continue;
             };
-            let value = fit(variable.kind, value.clone(), &versions.new.base, &self.state);
+
+            let fitted = fit(variable.kind, value.clone(), &versions.new.base, &self.state);
             // Batches store this message, so it must not quote the customer's value.
-            let value = value.map_err(|_| {
+            let value = fitted.map_err(|_| {
                 Refusal::new(format_args!(
                     "the value of variable `{name}` does not fit its type in version {to}: expected {}",
                     expected(variable.kind)
                 ))
             })?;
+
             if known != Some(&value) {
                 self.room(name, &value, known).map_err(|why| no_room(name, why))?;
                 self.emit(EventKind::Variable { name: name.clone(), value, changed: true });
             }
         }
+
         for variable in new_variables(versions.old, versions.new).filter(|v| !needs_signals(v)) {
             self.take_variable(variable, None);
         }

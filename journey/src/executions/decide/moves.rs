@@ -161,6 +161,7 @@ impl DecisionBuilder<'_> {
     pub(crate) fn settle(&mut self, signal: Option<&Signal>) {
         let mut moves = 0;
         self.unsettled = false;
+
         while !self.is_still() {
             match self.open_condition() {
                 Ok(Some(transition)) if self.wait_from_activity(transition) => {}
@@ -187,6 +188,7 @@ impl DecisionBuilder<'_> {
                 Ok(None) | Err(EvaluationFailed) => break,
             }
         }
+
         self.unsettled = false;
     }
 
@@ -241,6 +243,7 @@ impl DecisionBuilder<'_> {
         let Some(stage) = self.stage() else { return };
         let visit = self.state.visit.number;
         let from = self.state.visit.began.at;
+
         for transition in &stage.transitions {
             match &transition.trigger {
                 Trigger::Absent { after: None, within, .. }
@@ -261,10 +264,12 @@ impl DecisionBuilder<'_> {
                 _ => {}
             }
         }
+
         for repeat in &stage.repeats {
             self.arm_wait(visit, TimerKind::Repeat, &repeat.place, &repeat.every, from, signal);
         }
         self.arm_reminders();
+
         if let Some(wait) = &stage.stalled_after {
             self.arm_wait(
                 visit,
@@ -275,6 +280,7 @@ impl DecisionBuilder<'_> {
                 signal,
             );
         }
+
         for deadline in &stage.deadlines {
             self.arm_wait(
                 visit,
@@ -343,6 +349,7 @@ impl DecisionBuilder<'_> {
     pub(super) fn rearm(&mut self) {
         let compiled = self.compiled;
         self.follow_zones();
+
         if let Some(stage) = self.stage() {
             let visit = self.state.visit.number;
             for transition in &stage.transitions {
@@ -382,6 +389,7 @@ impl DecisionBuilder<'_> {
                     _ => {}
                 }
             }
+
             self.arm_reminders();
             if let Some(wait) = stage.stalled_after.as_ref().filter(|_| !self.state.stalled) {
                 self.rearm_wait(visit, TimerKind::Stalled, &stalled_place(&stage.name), wait);
@@ -390,6 +398,7 @@ impl DecisionBuilder<'_> {
                 self.rearm_wait(visit, TimerKind::StageDeadline, &deadline.place, &deadline.after);
             }
         }
+
         for deadline in &compiled.deadlines {
             self.rearm_wait(0, TimerKind::JourneyDeadline, &deadline.place, &deadline.after);
         }
@@ -436,6 +445,7 @@ impl DecisionBuilder<'_> {
         let Ok(Some(due)) = self.due_or_incident(place, source, due) else {
             return;
         };
+
         let (again, round) =
             match self.state.timers.iter().find(|t| t.visit == visit && t.place == place) {
                 Some(timer) => (
@@ -449,6 +459,7 @@ impl DecisionBuilder<'_> {
                     (due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)), 1)
                 }
             };
+
         if again && !pins::holds(&self.state, place, due) {
             self.arm(visit, kind, place, due, round);
         }
@@ -503,6 +514,7 @@ impl<'a> DecisionBuilder<'a> {
                 return true;
             }
         }
+
         let date = match &way.trigger {
             Trigger::At(time) => Some(time),
             _ => None,

@@ -36,6 +36,7 @@ impl DecisionBuilder<'_> {
         if self.is_still() {
             return;
         }
+
         let now = self.at;
         let signal = self.state.waiting.first().cloned();
         let imported_at = signal
@@ -45,6 +46,7 @@ impl DecisionBuilder<'_> {
         let timer = self.first_waiting_timer(imported_at);
         let until = imported_at.filter(|_| timer.is_none()).unwrap_or(now);
         let replay = Replay { now, until, releasing: true };
+
         // Fire the timers that a history import left overdue only if inputs are queued. Otherwise
         // the import is still running, and will fire them itself.
         let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
@@ -61,6 +63,7 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::SignalTaken);
             self.apply_signal(&signal, true);
         }
+
         if !self.state.is_ended() {
             self.go_on();
         }

@@ -115,6 +115,7 @@ impl DecisionBuilder<'_> {
         // Use the real time even while importing history, because only rounds that are still in the
         // future can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
+
         let armed = self
             .state
             .timers
@@ -130,6 +131,7 @@ impl DecisionBuilder<'_> {
             let pending = armed.filter(is_pending).or(replacement);
             pending.or_else(|| schedule.rounds.iter().copied().find(ahead))
         });
+
         match (armed, next) {
             (_, Some((due, round))) if armed != next => {
                 self.arm(visit, TimerKind::Reminder, place, due, round);

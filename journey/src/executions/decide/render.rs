@@ -66,8 +66,8 @@ impl DecisionBuilder<'_> {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
             let number = self.state.next;
-            let owed = self.rendered(action, signal).map_err(NotOwed::Unrendered);
-            let owed = owed.and_then(|owed| match self.owes_too_much(owed.body.len()) {
+            let rendered = self.rendered(action, signal).map_err(NotOwed::Unrendered);
+            let owed = rendered.and_then(|owed| match self.owes_too_much(owed.body.len()) {
                 Some(full) if self.replay.is_none() => Err(NotOwed::Full(full)),
                 _ => {
                     self.emit(EventKind::Action(owed));
@@ -76,6 +76,7 @@ impl DecisionBuilder<'_> {
             });
             after.push((action, owed));
         }
+
         for (action, owed) in after {
             let next = self.state.next;
             match &owed {
@@ -135,9 +136,11 @@ impl DecisionBuilder<'_> {
                 .filter(|_| Feature::Rounds.is_available_at(self.level));
             render(action, round, base, &scope)?
         };
+
         if self.replay.is_none() && to.trim().is_empty() && self.compiled.is_for_owner(action) {
             return Err(Miss::Unknown(vec!["the owner".to_owned()]));
         }
+
         let fingerprint = Feature::ActionFingerprints
             .is_available_at(self.level)
             .then(|| fingerprint(action, &to, &body, signal));
@@ -145,6 +148,7 @@ impl DecisionBuilder<'_> {
             .and_then(|signal| signal.trace)
             .or(self.trace)
             .filter(|_| self.has(Feature::TraceContext));
+
         Ok(event::Action {
             place: action.place.clone(),
             kind: action.kind,
@@ -182,8 +186,10 @@ fn render(
     if action.kind.goes_to(Destination::Person) {
         task(&mut body, base, scope.now);
     }
+
     if action.kind.goes_to(Destination::Relay)
-        && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
+        && let Body::Map(written) = &action.body
+        && let Value::Map(body) = &mut body
         && let Some(Body::Text(text)) = written.get("text")
     {
         // Mail clients turn URLs in plain text into links, so render the text again, URL-encoding
@@ -192,6 +198,7 @@ fn render(
         let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }
+
     // A stored template is rendered only at send time, so save the current round and move in the
     // action for it to read.
     if action.kind.goes_to(Destination::Relay)
@@ -200,15 +207,18 @@ fn render(
     {
         body.extend(round.map(|round| (ROUND.to_owned(), round.clone())));
         if action.is_on_move()
-            && let (Some(journey), Some(execution)) = (&base.journey, scope.execution)
+            && let Some(journey) = &base.journey
+            && let Some(execution) = scope.execution
         {
             body.insert(MOVE.to_owned(), journey.latest_move(execution));
         }
     }
+
     if body.depth() > MAX_JSON_DEPTH {
         let text = format!("its body nests more than {MAX_JSON_DEPTH} levels");
         return Err(Miss::Error(text));
     }
+
     let body = body.to_json().into_bytes();
     if body.len() > limits::ACTION_BYTES {
         let text =

@@ -22,17 +22,19 @@ pub fn repair_time(
     now: Time,
 ) -> Option<(Vec<Event>, Execution)> {
     let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
+
     let mut patterns = rewound_patterns(state, now);
     let mut moved = Vec::new();
     for timer in state.timers.iter().filter(|t| t.replay_at.is_none()) {
-        let due = deciding.repaired_due(timer, &mut patterns);
-        let due = due.map_or(timer.due, |due| due.min(timer.due));
+        let due =
+            deciding.repaired_due(timer, &mut patterns).map_or(timer.due, |due| due.min(timer.due));
         // Also re-arm a timer that was queued during a hold only because the wrong clock made it
         // look due.
         if due != timer.due || (timer.waits && due > now) {
             moved.push((timer, due));
         }
     }
+
     if !state.is_ended() {
         deciding.pin_fired_deadlines(&mut patterns);
     }
@@ -45,6 +47,7 @@ pub fn repair_time(
         // past.
         deciding.rearm();
     }
+
     let unchanged = Execution { next: deciding.state.next, ..state.clone() };
     (deciding.state != unchanged).then_some((deciding.events, deciding.state))
 }
@@ -74,6 +77,7 @@ impl<'a> DecisionBuilder<'a> {
             .flat_map(|stage| &stage.deadlines)
             .map(|deadline| (deadline, true));
         let of_journey = self.compiled.deadlines.iter().map(|d| (d, false));
+
         for (deadline, is_of_stage) in of_stage.chain(of_journey) {
             let place = &deadline.place;
             let after = &deadline.after;
@@ -83,6 +87,7 @@ impl<'a> DecisionBuilder<'a> {
             let Ok(due) = after.due(began, &self.compiled.base, &self.scope(None)) else {
                 continue;
             };
+
             // Nothing records that a journey deadline has fired. It would have ended the execution
             // or moved it, so infer it from a visit that began after the due time.
             let has_fired = if is_of_stage {
@@ -133,6 +138,7 @@ impl<'a> DecisionBuilder<'a> {
         let place = &timer.place;
         let began = self.state.visit.began.at;
         let deadline = |all: &'a [Deadline]| all.iter().find(|d| d.place == *place);
+
         Some(match timer.kind {
             TimerKind::Absent | TimerKind::Delay => {
                 let transition = stage.transitions.iter().find(|t| t.place == *place)?;

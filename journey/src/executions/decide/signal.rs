@@ -11,6 +11,7 @@ use crate::executions::execution::{Status, TimerKind};
 use crate::executions::notes;
 use crate::feature::Feature;
 use crate::language::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
+use crate::language::wait::Wait;
 use crate::limits;
 
 enum Match {
@@ -27,6 +28,7 @@ impl DecisionBuilder<'_> {
         if self.state.is_ended() {
             return;
         }
+
         if self.gate == Gate::Dropped {
             self.emit(EventKind::Refused {
                 kind: signal.kind.clone(),
@@ -37,6 +39,7 @@ impl DecisionBuilder<'_> {
             self.restart_idle(signal);
             return;
         }
+
         if self.refuse_if_before_start(signal) {
             // The signal's attributes were still applied to the customer, so conditions must be
             // re-evaluated after the import.
@@ -45,10 +48,12 @@ impl DecisionBuilder<'_> {
             }
             return;
         }
+
         if self.must_wait() || self.waited {
             self.queue(signal);
             return;
         }
+
         self.apply_signal(signal, true);
     }
 
@@ -102,17 +107,20 @@ impl DecisionBuilder<'_> {
             || (self.compiled.wakes_on_customer
                 && tells_of_customer(self.compiled, signal)
                 && !self.state.awaits_wake());
+
         let before = self.events.len();
         self.take_facts(signal);
         // An evaluation error has already raised an incident, and causes no move.
         let moved = self.react(signal).unwrap_or_default();
+
         if (self.changed || self.customer_new) && !self.state.is_ended() {
             self.rearm();
             self.settle_if_unsettled();
         }
         self.customer_new = false;
         self.render_late();
-        let did = |what: &EventKind| {
+
+        let is_progress = |what: &EventKind| {
             matches!(
                 what,
                 EventKind::TimerArmed(_)
@@ -122,7 +130,8 @@ impl DecisionBuilder<'_> {
                     | EventKind::Ended { .. }
             ) || matches!(what, EventKind::Seen { place, .. } if !self.came_early(place))
         };
-        let active = moved || self.changed || self.events[before..].iter().any(|e| did(&e.what));
+        let active =
+            moved || self.changed || self.events[before..].iter().any(|e| is_progress(&e.what));
         if !active && reported {
             self.emit(EventKind::Unmatched { kind: signal.kind.clone() });
         }
@@ -148,13 +157,16 @@ impl DecisionBuilder<'_> {
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             self.emit(EventKind::SignalTaken);
         }
+
         if unconfirmed::is_submission(signal) && self.has(Feature::SignUps) {
             self.emit(notes::from_form());
         }
+
         self.take_early(signal);
         self.take_facts(signal);
         self.arm_journey(Some(signal));
         self.arrive(Some(signal));
+
         // Try only the exit rules without `on`, so that the entry signal cannot also trigger an
         // exit.
         if !self.state.is_ended()
@@ -162,6 +174,7 @@ impl DecisionBuilder<'_> {
         {
             self.settle(None);
         }
+
         if !self.state.is_ended()
             && broadcast::of_journey(&self.state.journey).is_some()
             && self.has(Feature::OncePerAddress)
@@ -250,6 +263,7 @@ impl DecisionBuilder<'_> {
         let Some(stage) = self.stage() else {
             return Ok(false);
         };
+
         let mut seen = Vec::new();
         let mut handled = false;
         for transition in &stage.transitions {
@@ -278,6 +292,7 @@ impl DecisionBuilder<'_> {
                 }
             }
         }
+
         seen.into_iter().for_each(|e| self.emit(e));
         Ok(false)
     }
@@ -295,107 +310,16 @@ impl DecisionBuilder<'_> {
         transition: &Transition,
         signal: &Signal,
     ) -> Result<Match, EvaluationFailed> {
-        let place = &transition.place;
-        let where_ = transition.where_.as_ref();
         match &transition.trigger {
-            Trigger::Any(kinds) => {
-                let when = transition.when.as_ref();
-                let Some(step) = kinds.iter().position(|kind| *kind == signal.kind) else {
-                    return Ok(Match::No);
-                };
-                if !self.holds(place, Some(signal), [where_, None])? {
-                    return Ok(Match::No);
-                }
-                if self.holds(place, Some(signal), [None, when])? {
-                    return Ok(Match::Opens(Vec::new()));
-                }
-                // Record the first signal that arrives before its condition is true, so that `why`
-                // can report it.
-                let early =
-                    transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
-                Ok(if early && !self.state.patterns.contains_key(place) {
-                    self.saw_step(place, u32::try_from(step).unwrap_or(u32::MAX))
-                } else {
-                    Match::No
-                })
-            }
+            Trigger::Any(kinds) => self.match_any(transition, kinds, signal),
             Trigger::All { kinds, within, .. } => {
-                let fitting = self.fitting_entries(transition, kinds, signal)?;
-                if fitting == 0 {
-                    return Ok(Match::No);
-                }
-                let (step, note) = self.satisfy_entry(transition, kinds, fitting);
-                let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
-                // Check `within` only while signals are still missing. An `all` trigger that was
-                // completed in time stays complete.
-                if open > 0
-                    && let Some(late) = self.out_of_window(place, within.as_ref())?
-                {
-                    return Ok(late);
-                }
-                let mut matched = self.pattern(transition, signal, step, open)?;
-                if let Match::Saw(events) = &mut matched {
-                    events.extend(note);
-                }
-                Ok(matched)
+                self.match_all(transition, kinds, within.as_ref(), signal)
             }
             Trigger::Sequence { kinds, within, .. } => {
-                let next = self.state.patterns.get(place).map_or(0, Vec::len);
-                // Once a sequence is complete, another signal matching its last step re-evaluates
-                // `when` without adding a step.
-                let step = if next < kinds.len() { Some(next) } else { None };
-                let expected = step.unwrap_or(kinds.len().saturating_sub(1));
-                if kinds.get(expected) != Some(&signal.kind)
-                    || !self.holds(
-                        place,
-                        Some(signal),
-                        [where_, transition.trigger.filter(expected)],
-                    )?
-                {
-                    return Ok(Match::No);
-                }
-                if step.is_some()
-                    && let Some(late) = self.out_of_window(place, within.as_ref())?
-                {
-                    return Ok(late);
-                }
-                self.pattern(transition, signal, step, kinds.len() - next.min(kinds.len()))
+                self.match_sequence(transition, kinds, within.as_ref(), signal)
             }
             Trigger::Absent { kind, after, within } => {
-                let waits = self.armed(place);
-                // If `within` reads a value that has not arrived, there is no timer yet, but the
-                // signal still cancels the wait.
-                let open = after.is_none()
-                    && within.expression().is_some()
-                    && !self.state.patterns.contains_key(place);
-                if *kind == signal.kind && (waits || open) {
-                    let came = self.holds(place, Some(signal), [where_, None])?;
-                    // With `after`, step 0 starts the period and step 1 cancels it.
-                    let step = u32::from(after.is_some());
-                    return Ok(if came { self.saw_step(place, step) } else { Match::No });
-                }
-                if after.as_ref() == Some(&signal.kind)
-                    && !waits
-                    && self.holds(place, Some(signal), [where_, None])?
-                {
-                    let Some(due) = self.due(place, within, self.at)? else {
-                        return Ok(Match::No);
-                    };
-                    let rounds = self
-                        .state
-                        .patterns
-                        .get(place)
-                        .map_or(0, |s| s.iter().filter(|s| s.step == 0).count());
-                    let round = u32::try_from(rounds).unwrap_or(u32::MAX).saturating_add(1);
-                    let visit = self.state.visit.number;
-                    let timer = self.new_timer(visit, TimerKind::Absent, place, due, round);
-                    let Match::Saw(mut events) = self.saw_step(place, 0) else {
-                        return Ok(Match::No);
-                    };
-                    events.push(EventKind::TimerArmed(timer));
-                    return Ok(Match::Saw(events));
-                }
-                Ok(Match::No)
+                self.match_absent(transition, kind, after.as_deref(), within, signal)
             }
             Trigger::Idle { .. }
             | Trigger::After(_)
@@ -403,6 +327,145 @@ impl DecisionBuilder<'_> {
             | Trigger::Condition
             | Trigger::ByHand => Ok(Match::No),
         }
+    }
+
+    /// Matches the signal against an `on` trigger.
+    fn match_any(
+        &mut self,
+        transition: &Transition,
+        kinds: &[String],
+        signal: &Signal,
+    ) -> Result<Match, EvaluationFailed> {
+        let place = &transition.place;
+        let where_ = transition.where_.as_ref();
+        let when = transition.when.as_ref();
+        let Some(step) = kinds.iter().position(|kind| *kind == signal.kind) else {
+            return Ok(Match::No);
+        };
+        if !self.holds(place, Some(signal), [where_, None])? {
+            return Ok(Match::No);
+        }
+        if self.holds(place, Some(signal), [None, when])? {
+            return Ok(Match::Opens(Vec::new()));
+        }
+
+        // Record the first signal that arrives before its condition is true, so that `why`
+        // can report it.
+        let early = transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
+        Ok(if early && !self.state.patterns.contains_key(place) {
+            self.saw_step(place, u32::try_from(step).unwrap_or(u32::MAX))
+        } else {
+            Match::No
+        })
+    }
+
+    /// Matches the signal against an `all` trigger.
+    fn match_all(
+        &mut self,
+        transition: &Transition,
+        kinds: &[String],
+        within: Option<&Wait>,
+        signal: &Signal,
+    ) -> Result<Match, EvaluationFailed> {
+        let place = &transition.place;
+        let fitting = self.fitting_entries(transition, kinds, signal)?;
+        if fitting == 0 {
+            return Ok(Match::No);
+        }
+
+        let (step, note) = self.satisfy_entry(transition, kinds, fitting);
+        let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
+        // Check `within` only while signals are still missing. An `all` trigger that was
+        // completed in time stays complete.
+        if open > 0
+            && let Some(late) = self.out_of_window(place, within)?
+        {
+            return Ok(late);
+        }
+
+        let mut matched = self.pattern(transition, signal, step, open)?;
+        if let Match::Saw(events) = &mut matched {
+            events.extend(note);
+        }
+        Ok(matched)
+    }
+
+    /// Matches the signal against the next step of a `sequence` trigger.
+    fn match_sequence(
+        &mut self,
+        transition: &Transition,
+        kinds: &[String],
+        within: Option<&Wait>,
+        signal: &Signal,
+    ) -> Result<Match, EvaluationFailed> {
+        let place = &transition.place;
+        let where_ = transition.where_.as_ref();
+        let next = self.state.patterns.get(place).map_or(0, Vec::len);
+        // Once a sequence is complete, another signal matching its last step re-evaluates
+        // `when` without adding a step.
+        let step = if next < kinds.len() { Some(next) } else { None };
+        let expected = step.unwrap_or(kinds.len().saturating_sub(1));
+        if kinds.get(expected) != Some(&signal.kind)
+            || !self.holds(place, Some(signal), [where_, transition.trigger.filter(expected)])?
+        {
+            return Ok(Match::No);
+        }
+
+        if step.is_some()
+            && let Some(late) = self.out_of_window(place, within)?
+        {
+            return Ok(late);
+        }
+        self.pattern(transition, signal, step, kinds.len() - next.min(kinds.len()))
+    }
+
+    /// Matches the signal against an `absent` trigger, whose period it may start or cancel.
+    fn match_absent(
+        &mut self,
+        transition: &Transition,
+        kind: &str,
+        after: Option<&str>,
+        within: &Wait,
+        signal: &Signal,
+    ) -> Result<Match, EvaluationFailed> {
+        let place = &transition.place;
+        let where_ = transition.where_.as_ref();
+        let waits = self.armed(place);
+        // If `within` reads a value that has not arrived, there is no timer yet, but the
+        // signal still cancels the wait.
+        let open = after.is_none()
+            && within.expression().is_some()
+            && !self.state.patterns.contains_key(place);
+        if kind == signal.kind && (waits || open) {
+            let came = self.holds(place, Some(signal), [where_, None])?;
+            // With `after`, step 0 starts the period and step 1 cancels it.
+            let step = u32::from(after.is_some());
+            return Ok(if came { self.saw_step(place, step) } else { Match::No });
+        }
+
+        if after == Some(signal.kind.as_str())
+            && !waits
+            && self.holds(place, Some(signal), [where_, None])?
+        {
+            let Some(due) = self.due(place, within, self.at)? else {
+                return Ok(Match::No);
+            };
+
+            let rounds = self
+                .state
+                .patterns
+                .get(place)
+                .map_or(0, |s| s.iter().filter(|s| s.step == 0).count());
+            let round = u32::try_from(rounds).unwrap_or(u32::MAX).saturating_add(1);
+            let visit = self.state.visit.number;
+            let timer = self.new_timer(visit, TimerKind::Absent, place, due, round);
+            let Match::Saw(mut events) = self.saw_step(place, 0) else {
+                return Ok(Match::No);
+            };
+            events.push(EventKind::TimerArmed(timer));
+            return Ok(Match::Saw(events));
+        }
+        Ok(Match::No)
     }
 
     /// Counts a signal as `step` of an `all` or `sequence` trigger that still lacks `open` steps.

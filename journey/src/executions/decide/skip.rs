@@ -27,6 +27,7 @@ pub fn skip(
     if compiled.listens.contains(&signal.kind) || !is_at_rest(state, customer, moment) {
         return None;
     }
+
     let scope = |signal| Scope { signal, customer, execution: Some(state), now: moment.at };
     let may_set = |variable: &Variable| {
         let Some(from) = &variable.from else {
@@ -47,12 +48,14 @@ pub fn skip(
             _ => true,
         }
     };
+
     let stage = compiled.stages.get(*compiled.by_name.get(&state.visit.stage)?)?;
     let facts = &compiled.facts.paths;
     let has_use = (compiled.wakes_on_customer && tells_of_customer(compiled, signal))
         || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
         || compiled.variables.iter().any(may_set)
         || awaits_condition(stage, state, &compiled.base, &scope(None));
+
     (!has_use).then(|| Event {
         number: state.next,
         at: moment.at,

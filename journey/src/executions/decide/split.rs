@@ -15,6 +15,7 @@ impl DecisionBuilder<'_> {
         let compiled = self.compiled;
         let customer = self.customer;
         let stored = customer.assignment(&compiled.name, &split.name);
+
         let just_now = self.events.iter().rev().find_map(|event| match &event.what {
             EventKind::Assigned(assigned) if assigned.split == split.name => Some(&assigned.group),
             _ => None,
@@ -22,13 +23,12 @@ impl DecisionBuilder<'_> {
         let known = just_now.or(stored.map(|stored| &stored.group));
         let kept = split.open_groups().find(|group| Some(&group.name) == known);
         let drawn = || {
-            let workspace = &compiled.workspace;
-            let journey = &compiled.name;
-            split.group_for(draw(workspace, journey, &split.name, &customer.key))
+            split.group_for(draw(&compiled.workspace, &compiled.name, &split.name, &customer.key))
         };
         let Some(group) = kept.or_else(drawn) else {
             return;
         };
+
         let was_counted = stored.is_some_and(|stored| stored.counted)
             || self.state.experiments.iter().any(|e| e.split == split.name);
         // Imported history runs no actions, so it does not count in the experiment.
@@ -43,8 +43,8 @@ impl DecisionBuilder<'_> {
             target,
             credited: false,
         }));
+
         let cause = Cause::Split { place: group.place.clone() };
-        let transition = None;
-        self.go(group.to, cause, MoveContext { transition, signal });
+        self.go(group.to, cause, MoveContext { transition: None, signal });
     }
 }

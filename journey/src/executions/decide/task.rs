@@ -44,12 +44,14 @@ impl DecisionBuilder<'_> {
                         limits::FACT_BYTES
                     )));
                 }
+
                 let task = Task::of(&owed.action);
                 let result = task
                     .as_ref()
                     .map(|t| t.resolve(self.compiled, result))
                     .transpose()?
                     .unwrap_or_else(|| result.clone());
+
                 // The timeline keeps the outcome and notes even if the journey does not await the
                 // task.
                 let mut detail = by.actor.clone();
@@ -66,6 +68,7 @@ impl DecisionBuilder<'_> {
             }
             Err(why) => AttemptResult::Failed { error: format!("{}: {why} ({notes})", by.actor) },
         };
+
         if let Some(name) = &owed.action.awaited
             && !notes.is_empty()
             && !self.state.is_ended()

@@ -21,6 +21,7 @@ impl DecisionBuilder<'_> {
         if self.state.is_ended() {
             return;
         }
+
         let same = |t: &&Timer| t.visit == visit && t.round == round && t.place == place;
         let Some(timer) = self.state.timers.iter().find(same).cloned() else {
             return;
@@ -32,6 +33,7 @@ impl DecisionBuilder<'_> {
         if stale || foreign || timer.waits || self.at < timer.due {
             return;
         }
+
         if self.must_wait() {
             self.emit(EventKind::TimerWaits { visit, place: timer.place, round });
             return;
@@ -60,10 +62,12 @@ impl DecisionBuilder<'_> {
                 return;
             }
         }
+
         let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
         if ways.any(|way| way.place == *place && self.wait_from_activity(way)) {
             return;
         }
+
         self.changed = false;
         self.by_timer = true;
         self.trace = None;
@@ -76,6 +80,7 @@ impl DecisionBuilder<'_> {
             TimerKind::StageDeadline => self.stage_deadline(place),
             TimerKind::JourneyDeadline => self.journey_deadline(place),
         }
+
         let may_fall_through = self.compiled.features.contains(&Feature::Otherwise);
         if (self.unsettled || may_fall_through || self.is_left_behind()) && !self.state.is_ended() {
             self.settle(None);

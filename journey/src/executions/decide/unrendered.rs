@@ -52,6 +52,7 @@ impl DecisionBuilder<'_> {
             self.incident(&action.place, message);
             return;
         }
+
         let round = match self.state.facts.get(ROUND).map(|fact| &fact.value) {
             Some(Value::Int(round)) => u32::try_from(*round).ok(),
             _ => None,
@@ -75,6 +76,7 @@ impl DecisionBuilder<'_> {
                 lacks_value: matches!(miss, Miss::Unknown(_)),
             }),
         });
+
         self.forget_failed();
         self.emit(EventKind::Incident {
             place: action.place.clone(),
@@ -99,6 +101,7 @@ impl DecisionBuilder<'_> {
                 "action {number} would describe the wrong move, because the customer has moved again: skip it"
             )));
         }
+
         self.state.set_round(context.round);
         let rendered = self.rendered(defined, context.signal.as_ref());
         self.state.set_round(None);
@@ -111,13 +114,16 @@ impl DecisionBuilder<'_> {
                 "action {number} still cannot be rendered: its recipient is not an email address"
             )));
         }
+
         if let Some(full) = self.owes_too_much(action.body.len()) {
             return Err(Refusal::new(full));
         }
+
         let decides = !self.state.is_ended() && !self.state.is_outdated(number);
         action.trace = failed.action.trace.clone().or(action.trace);
         action.awaited.take_if(|_| !decides);
         self.emit(EventKind::Retried { action: number, new_key: false, by });
+
         let replacement = self.state.next;
         self.emit(EventKind::Action(action));
         self.assign_to_owner(defined, replacement);

@@ -70,6 +70,7 @@ impl Backfill {
         if rebuilt.is_empty() && !needs_values(old, new) {
             return None;
         }
+
         let mut scratch = execution.clone();
         scratch.visit.stage = migration.rename(&execution.visit.stage).to_owned();
         scratch.facts.retain(|path, _| path.starts_with("action."));
@@ -77,6 +78,7 @@ impl Backfill {
         scratch.patterns.clear();
         scratch.timers.clear();
         scratch.waiting.clear();
+
         Some(Backfill {
             old: old.clone(),
             new: new.clone(),
@@ -98,12 +100,14 @@ impl Backfill {
         let is_put_aside = |event: &Event| {
             matches!(event.what, EventKind::Refused { .. } | EventKind::SignalWaits(_))
         };
-        if let (Some(signal), Some(event)) = (cause, events.first())
+        if let Some(signal) = cause
+            && let Some(event) = events.first()
             && !events.iter().any(is_put_aside)
         {
             self.replay(signal, event.at);
         }
         self.has_gaps |= cause.is_some_and(|signal| signal.history);
+
         for event in events {
             match &event.what {
                 EventKind::Refused { .. } => self.has_gaps |= self.visit.1,
@@ -123,6 +127,7 @@ impl Backfill {
                 }
                 _ => {}
             }
+
             for (missing, has_begun) in self.missing.iter_mut().zip([self.has_start, self.visit.1])
             {
                 if has_begun {
@@ -158,6 +163,7 @@ impl Backfill {
                  found: let it finish on its version",
             ));
         };
+
         let mut filled = Filled::default();
         let mut paths: Vec<String> =
             new_facts(&self.old, &self.new).map(ToString::to_string).collect();
@@ -168,6 +174,7 @@ impl Backfill {
         for path in paths {
             filled.facts.extend(scratch.facts.remove_entry(&path));
         }
+
         for place in &self.rebuilt {
             let note = match self.last_active(place, &scratch) {
                 Some(time) if time > crate::executions::idle::since(&scratch, place) => {
@@ -179,6 +186,7 @@ impl Backfill {
             let seen = scratch.patterns.remove(place).unwrap_or_default();
             filled.progress.insert(place.clone(), seen);
         }
+
         Ok(filled)
     }
 
@@ -209,10 +217,8 @@ impl Backfill {
 /// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because
 /// the old `stage` has no equivalent trigger.
 pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
-    let (Some(old), Some(new)) = (stage_named(versions.old, stage), versions.counterpart(stage))
-    else {
-        return Vec::new();
-    };
+    let Some(old) = stage_named(versions.old, stage) else { return Vec::new() };
+    let Some(new) = versions.counterpart(stage) else { return Vec::new() };
     let pairs = versions.transitions(&old.transitions, &new.transitions);
     let changed = pairs.into_iter().filter(|(old, new)| {
         matches!(

@@ -97,6 +97,7 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
                 stages: BTreeMap::new(),
             })
         });
+
         let moved = migrated
             .notes
             .iter()
@@ -104,12 +105,14 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
             .chain(&migrated.repeats)
             .find(|(from, _)| carried.reminder.as_ref() == Some(from));
         carried.reminder = moved.map(|(_, to)| to.clone());
+
         let is_known = |name: &String| carried.stages.values().any(|current| current == name);
         let mut added = migrated.stages.clone();
         added.retain(|old, _| !is_known(old) && !carried.stages.contains_key(old));
         carried.stages.values_mut().for_each(|name| migrated.rename(name));
         carried.stages.extend(added);
     }
+
     for owed in &mut state.owed {
         if let Some(task) = migrated.actions.get(&owed.number) {
             owed.action.clone_from(task);
@@ -122,10 +125,12 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
             failed.carried.take_if(|_| failed.unrendered.is_some());
         }
     }
+
     let targets = state.experiments.iter_mut().flat_map(|a| &mut a.target);
     for stage in targets.flat_map(|target| &mut target.stage) {
         migrated.rename(stage);
     }
+
     state.move_progress(&migrated.notes);
     state.version = migrated.version;
     state.visit.stage.clone_from(&migrated.stage);

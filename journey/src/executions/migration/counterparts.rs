@@ -50,6 +50,7 @@ impl Versions<'_> {
             };
             let kept: Vec<_> =
                 transition.keep.iter().map(|(name, value)| (name, &value.source)).collect();
+
             Profile {
                 group: Some(format!("{kind} {target:?}")),
                 fields: vec![
@@ -62,10 +63,12 @@ impl Versions<'_> {
                 hours: hours(transition.trigger.wait()),
             }
         };
+
         let mut pairs = pair(
             (old, |t: &Transition| profile(t, self.mapped(t.to))),
             (new, |t: &Transition| profile(t, name(self.new, t.to))),
         );
+
         // Pair the remaining transitions by trigger alone, so that a trigger keeps its progress
         // even if its target stage has changed.
         for index in 0..pairs.len() {
@@ -78,6 +81,7 @@ impl Versions<'_> {
                 old.to.is_some() == new.to.is_some() && is_same_trigger(old, new) && is_free(old)
             });
         }
+
         pairs
     }
 
@@ -197,6 +201,7 @@ fn pair<'t, T>(
 ) -> Pairs<'t, T> {
     let before: Vec<Profile> = old.iter().map(old_profile).collect();
     let after: Vec<Profile> = new.iter().map(new_profile).collect();
+
     let mut candidates = Vec::new();
     for (o, one) in before.iter().enumerate() {
         for (n, other) in after.iter().enumerate() {
@@ -208,19 +213,25 @@ fn pair<'t, T>(
         }
     }
     candidates.sort_unstable();
+
     let mut found: Vec<Option<usize>> = vec![None; new.len()];
     let mut taken = vec![false; old.len()];
     for (_, o, n) in candidates {
         if !taken[o] && found[n].is_none() {
-            (taken[o], found[n]) = (true, Some(o));
+            taken[o] = true;
+            found[n] = Some(o);
         }
     }
-    let old_left = (0..old.len()).filter(|o| !taken[*o] && before[*o].group.is_none());
-    let new_left = (0..new.len()).filter(|n| found[*n].is_none() && after[*n].group.is_none());
-    let old_left: Vec<usize> = old_left.collect();
-    let new_left: Vec<usize> = new_left.collect();
-    if let ([o], [n]) = (&old_left[..], &new_left[..]) {
+
+    let old_left: Vec<usize> =
+        (0..old.len()).filter(|o| !taken[*o] && before[*o].group.is_none()).collect();
+    let new_left: Vec<usize> =
+        (0..new.len()).filter(|n| found[*n].is_none() && after[*n].group.is_none()).collect();
+    if let [o] = &old_left[..]
+        && let [n] = &new_left[..]
+    {
         found[*n] = Some(*o);
     }
+
     found.into_iter().map(|o| o.map(|o| &old[o])).zip(new).collect()
 }

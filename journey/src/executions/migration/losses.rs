@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
     let Versions { old, new, .. } = versions;
     let mut found = Vec::new();
+
     for way in rebuilt(versions, stage) {
         let kinds: Vec<&String> = match &way.trigger {
             Trigger::All { kinds, .. }
@@ -27,12 +28,14 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
             )
         }));
     }
+
     found.extend(tested(old).difference(&tested(new)).map(|name| {
         format!(
             "version {} does not test the result of `{name}`, so completing such an action moves nobody",
             versions.migration.to
         )
     }));
+
     let awaited_before = awaited(old, stage_named(old, stage));
     let awaited_after = awaited(new, versions.counterpart(stage));
     found.extend(awaited_after.difference(&awaited_before).filter_map(|kind| {
@@ -44,6 +47,7 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
             versions.migration.to
         ))
     }));
+
     found.sort();
     found.dedup();
     found

@@ -19,7 +19,8 @@ impl Asking<'_> {
             self.describe(place, stage, lead, waits_for, Guard::of(transition))
         };
         self.explain_wait(transition, &mut way);
-        (way.stays, way.is_done) = (true, is_done);
+        way.stays = true;
+        way.is_done = is_done;
         way
     }
 

@@ -21,6 +21,7 @@ impl Asking<'_> {
         if way.opens_at.is_none() {
             return;
         }
+
         if transition.idle().is_some() {
             let _ = match self.state.last_activity(&transition.place) {
                 Some(time) => write!(way.text, "; last active at {time}"),

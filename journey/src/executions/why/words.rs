@@ -25,6 +25,7 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
         say_failed(&mut text, &explanation.failed);
         return text;
     }
+
     let mut text = format!("in `{stage}` since {}", explanation.since);
     if explanation.decided.since(explanation.since).0 >= LATER {
         let _ = write!(text, " (decided {})", explanation.decided);
@@ -33,6 +34,7 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
         let _ =
             write!(text, ", held by {} ({}), {} waiting", by.actor, by.reason, explanation.waiting);
     }
+
     match explanation.ways.iter().filter(|way| !way.stays).count() {
         0 => text.push_str(": no transition leads out"),
         1 => text.push_str(": 1 way out"),
@@ -82,8 +84,9 @@ pub(super) fn words(
         let _ = write!(text, ": not in this visit any more, its time ended at {end}");
         return text;
     }
-    let all = |w: &&Waiting| !matches!(w, Waiting::Condition);
-    for (n, waiting) in waits_for.iter().filter(all).enumerate() {
+
+    let is_trigger = |w: &&Waiting| !matches!(w, Waiting::Condition);
+    for (n, waiting) in waits_for.iter().filter(is_trigger).enumerate() {
         text.push_str(if n == 0 { ": waits for " } else { ", " });
         let _ = match waiting {
             Waiting::Signal { kind, where_, until } => {
@@ -111,8 +114,9 @@ pub(super) fn words(
             Waiting::Condition => Ok(()),
         };
     }
+
     for (n, part) in parts.iter().enumerate() {
-        let triggered = waits_for.iter().any(|w| all(&w));
+        let triggered = waits_for.iter().any(|w| is_trigger(&w));
         text.push_str(match (n, triggered) {
             (0, true) => ", when ",
             (0, false) => ": waits until ",

@@ -68,22 +68,27 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
         let text = format!("to reach `{}`{text}", name(goal.stage));
         Part::new("goal", "goal", vec![plain(text), business_hours(within)])
     });
-    let key = journey.instance_key.as_ref();
-    let key = key.map(|k| Part::new("instance_key", "instance key", vec![plain(code(k))]));
+    let key = journey
+        .instance_key
+        .as_ref()
+        .map(|k| Part::new("instance_key", "instance key", vec![plain(code(k))]));
     let again = match journey.reentry {
         Reentry::Never => "only once".to_owned(),
         Reentry::AfterExit { wait } if wait.0 == 0 => "after the previous run has ended".to_owned(),
         Reentry::AfterExit { wait } => format!("{wait} after the previous run has ended"),
         Reentry::Concurrent => "at any time".to_owned(),
     };
+
     let first = journey.stages.first().map_or("", |s| &s.name);
     let zone = journey.base.zone.iana_name().unwrap_or("UTC").to_owned();
     let owner = journey.owner().map(|owner| plain(owner.source.clone()));
     let setting = |name: &str, value: &Option<String>| {
         Vec::from_iter(value.clone().map(|v| Part::new(name, name, vec![plain(v)])))
     };
-    let lookback = Some(journey.lookback).filter(|l| l.0 > 0);
-    let lookback = lookback.map(|l| Part::new("lookback", "lookback", vec![plain(l.to_string())]));
+    let lookback = Some(journey.lookback)
+        .filter(|l| l.0 > 0)
+        .map(|l| Part::new("lookback", "lookback", vec![plain(l.to_string())]));
+
     vec![
         vec![Part::new("title", "title", vec![plain(journey.title.clone())])],
         vec![Part::new("stages", "first stage", vec![plain(format!("`{first}`"))])],
@@ -117,6 +122,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
             .into_iter()
             .collect::<Vec<Part>>()
     };
+
     let repeats = stage.repeats.iter().enumerate().map(|(n, repeat)| {
         let most = repeat.at_most.map(|n| format!("at most {n} times"));
         let fields = vec![
@@ -128,6 +134,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         ];
         Part::new(&repeat.place, format!("repetition {}", n + 1), fields)
     });
+
     let reminders = stage.reminders.iter().enumerate().map(|(n, reminder)| {
         let fields = vec![
             plain(reminder.describe()),
@@ -136,11 +143,13 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         ];
         Part::new(&reminder.place, format!("reminder {}", n + 1), fields)
     });
+
     let stalled = stage.stalled_after.iter().map(|wait| {
         let fields = vec![plain(wait.source.clone()), business_hours(Some(wait))];
         Part::new(&place, "time after which it is stalled", fields)
     });
     let metrics = stage.split.iter().flat_map(|split| &split.metrics);
+
     vec![
         own("title", Some(stage.title.clone())),
         own("application", Some(stage.application.clone()).filter(|a| !a.is_empty())),
@@ -233,6 +242,7 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
         },
         (_, text) => plain(text),
     };
+
     let keeps: Vec<String> =
         way.keep.iter().map(|(name, value)| format!("{name} from {}", code(value))).collect();
     let fields = vec![

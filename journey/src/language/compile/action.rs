@@ -122,6 +122,7 @@ impl Builder<'_> {
                 });
             }
         };
+
         let awaited = match entries.get("await") {
             Some((node, at)) => self.awaited(kind, node, at)?,
             None => None,
@@ -133,30 +134,13 @@ impl Builder<'_> {
         if kind.has_body_key() {
             return self.webhook(place, action, &entries, awaited, options);
         }
+
         let to = match entries.get("to") {
             Some((node, at)) => Some(self.text(node, at, "`to`")?),
             None => None,
         };
-        if kind.has_endpoint()
-            && let (Some(to), Some((_, at))) = (&to, entries.get("to"))
-            && let Some((what, help)) = missing(&to.source, &self.known.endpoints, "endpoint")
-        {
-            self.problems.warning(at, what, help);
-        }
-        if kind.goes_to(Destination::Relay) && self.known.without_relay {
-            self.problems.warning(
-                &action.place,
-                "email is skipped: the server has no relay",
-                "set one under `[email]` in every node's configuration",
-            );
-        }
-        if kind.goes_to(Destination::Relay)
-            && let Some((Node { kind: NodeKind::Text(name), .. }, at)) = entries.get("template")
-            && !name.contains('{')
-            && let Some((what, help)) = missing(name, &self.known.templates, "template")
-        {
-            self.problems.coded(Code::MissingTemplate).warning(at, what, help);
-        }
+        self.check_destination(action, to.as_ref().map(|to| to.source.as_str()), &entries);
+
         let mut rest = BTreeMap::new();
         let mut whole = true;
         for (name, (node, at)) in entries {
@@ -174,6 +158,38 @@ impl Builder<'_> {
             }
         }
         whole.then(|| Action { place, kind, to, body: Body::Map(rest), awaited, options })
+    }
+
+    /// Warns if the action needs an endpoint, relay or template that does not exist.
+    fn check_destination(
+        &mut self,
+        action: &definition::Action,
+        to: Option<&str>,
+        entries: &BTreeMap<&str, (&Node, Location)>,
+    ) {
+        let kind = action.kind;
+        if kind.has_endpoint()
+            && let Some(to) = to
+            && let Some((_, at)) = entries.get("to")
+            && let Some((what, help)) = missing(to, &self.known.endpoints, "endpoint")
+        {
+            self.problems.warning(at, what, help);
+        }
+
+        if kind.goes_to(Destination::Relay) && self.known.without_relay {
+            self.problems.warning(
+                &action.place,
+                "email is skipped: the server has no relay",
+                "set one under `[email]` in every node's configuration",
+            );
+        }
+        if kind.goes_to(Destination::Relay)
+            && let Some((Node { kind: NodeKind::Text(name), .. }, at)) = entries.get("template")
+            && !name.contains('{')
+            && let Some((what, help)) = missing(name, &self.known.templates, "template")
+        {
+            self.problems.coded(Code::MissingTemplate).warning(at, what, help);
+        }
     }
 
     /// Compiles a webhook, which sends the value of `body` to an endpoint.
@@ -197,12 +213,14 @@ impl Builder<'_> {
                 help,
             );
         }
+
         let body = match entries.get("body") {
             Some((node, at)) => {
                 self.body(&EndpointBody { node: (*node).clone(), place: at.clone() })
             }
             None => Some(Body::Map(BTreeMap::new())),
         };
+
         let Some((node, at)) = entries.get("to") else {
             self.problems
                 .coded(Code::MissingKey("to"))
@@ -217,6 +235,7 @@ impl Builder<'_> {
         if let Some((what, help)) = missing(&to.source, &self.known.endpoints, "endpoint") {
             self.problems.error_with_help(at, what, help);
         }
+
         let body = match entries.get(OPERATION) {
             Some((node, at)) => self.with_operation(&to.source, body?, node, at),
             None => body,
@@ -303,6 +322,7 @@ impl Builder<'_> {
                             if map.insert(key.name.clone(), value).is_none() {
                                 continue;
                             }
+
                             let place = Location {
                                 line: key.line,
                                 column: key.column,

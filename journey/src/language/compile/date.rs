@@ -30,6 +30,7 @@ impl Builder<'_> {
             self.refuse_schedule(rule);
             return None;
         };
+
         self.features.insert(Feature::Audiences);
         if rule.on.is_some() || rule.joins.is_some() || rule.leaves.is_some() {
             self.problems.error_with_help(
@@ -38,6 +39,7 @@ impl Builder<'_> {
                 "write one rule for each",
             );
         }
+
         let date = self.customer_value(written, "date", "customer.birthday");
         let every = self.read(rule.every.as_ref(), every);
         let (days, exact) = self.read(rule.offset.as_ref(), offset).unwrap_or_default();
@@ -50,6 +52,7 @@ impl Builder<'_> {
             );
         }
         let zone = rule.zone.as_ref().and_then(|zone| self.date_zone(zone));
+
         let source = written.text.trim();
         let number = earlier.iter().filter(|r| r.date.source.trim() == source).count().to_string();
         let key = hash_of(&[journey, source, &number]) as u32;
@@ -63,6 +66,7 @@ impl Builder<'_> {
             at,
             zone,
         };
+
         if let Some(same) = earlier.iter().find(|r| r.describe() == made.describe()) {
             return Some(same.clone());
         }

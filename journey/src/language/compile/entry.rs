@@ -55,14 +55,18 @@ impl Builder<'_> {
             Some(name) => self.stage_named(name),
             None => Some(0),
         };
+
         let from = self.entry_date(rule.from.as_ref(), false);
         let until = self.entry_date(rule.until.as_ref(), true);
-        if let (Some(from), Some(until), Some(written)) = (&from, &until, &rule.until)
+        if let Some(from) = &from
+            && let Some(until) = &until
+            && let Some(written) = &rule.until
             && until.time <= from.time
         {
             let message = "`until` is not after `from`, so this rule can never admit anyone";
             self.problems.error(&written.place, message);
         }
+
         let cap = rule.at_most.as_ref().map(|count| EntryCap {
             at_most: self.cap_size("at_most", count, rule),
             counter: counter(&on, &mut earlier.counters),
@@ -71,12 +75,14 @@ impl Builder<'_> {
             at_most: self.cap_size("per_day", count, rule),
             counter: counter(&on, &mut earlier.daily_counters),
         });
+
         if per_day.is_some() {
             self.features.insert(Feature::Audiences);
         }
         if rule.stage.is_some() || from.is_some() || until.is_some() || cap.is_some() {
             self.features.insert(Feature::EntryOptions);
         }
+
         Some(CompiledEntry {
             place: Part::Entry(number).of(None).to_string(),
             on,
@@ -138,8 +144,7 @@ impl Builder<'_> {
                     next.and_then(|next| reading::iso_time(&next.to_string(), &zone))
                 }
                 _ => reading::iso_time(source, &zone),
-            };
-            let time = time.ok_or_else(|| {
+            }.ok_or_else(|| {
                 format!(
                     "`{}` is not a date or time; expected one such as 2026-12-24 or 2026-12-24T18:00",
                     short(source)

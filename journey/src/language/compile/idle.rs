@@ -21,6 +21,7 @@ impl Builder<'_> {
             self.problems.coded(Code::NeedsSignal).error(&way.place, message);
             return None;
         }
+
         let Some(written) = &way.period else {
             // A `for` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
@@ -33,6 +34,7 @@ impl Builder<'_> {
             return None;
         };
         let period = self.wait(written)?;
+
         let is_duration = match &period.kind {
             WaitKind::Exact(span) | WaitKind::Business { span, .. } => span.0 > 0,
             WaitKind::Calendar { span, .. } => !span.is_zero(),
@@ -46,6 +48,7 @@ impl Builder<'_> {
             );
             return None;
         }
+
         Some(Trigger::Idle { kinds, period })
     }
 }

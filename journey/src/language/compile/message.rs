@@ -20,6 +20,7 @@ impl Builder<'_> {
         if !kind.can_be_message() {
             return MessageOptions::default();
         }
+
         let mut flag = |key: &str| {
             let (node, at) = entries.get(key)?;
             match node.kind {
@@ -41,6 +42,7 @@ impl Builder<'_> {
             ..MessageOptions::default()
         };
         self.message_topic(kind, entries, &mut options);
+
         // Earlier releases reject `required` and `only_in_stage` on a webhook, and silently ignore
         // `internal` and `only_in_stage` on other actions, so these uses need the feature.
         let on_webhook = kind.has_body_key()
@@ -48,6 +50,7 @@ impl Builder<'_> {
         if on_webhook || options.internal.is_some() || options.only_in_stage.is_some() {
             self.features.insert(Feature::MessageOptions);
         }
+
         let Place { stage, part, .. } = Place::parse(place);
         if matches!(part, Part::Remind(_)) {
             options.only_in_stage.get_or_insert(true);

@@ -13,14 +13,15 @@ impl Builder<'_> {
     pub(super) fn owner(&mut self, written: &Prose) -> Option<Template> {
         self.features.insert(Feature::Owners);
         let text = written.text.trim();
-        let is_address = text.contains('@') && !text.contains(['|', '?', '(', '"']);
-        let is_address = is_address && !text.ends_with('\'');
+        let is_address =
+            text.contains('@') && !text.contains(['|', '?', '(', '"']) && !text.ends_with('\'');
         let is_text = is_address || text.contains("{{") || text.contains("{%");
         let prose = Prose {
             text: if is_text { text.to_owned() } else { format!("{{{{ {text} }}}}") },
             place: written.place.clone(),
         };
         let owner = self.template(&prose)?;
+
         if owner.may_print(&names_own_address) {
             self.problems.error_with_help(
                 &written.place,
@@ -45,6 +46,7 @@ impl Builder<'_> {
             };
             self.problems.error_with_help(&written.place, message, help);
         }
+
         self.owner = Some(prose);
         Some(owner)
     }

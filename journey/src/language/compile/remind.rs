@@ -33,6 +33,7 @@ impl Builder<'_> {
         let zone = written.zone.as_ref().map(|zone| self.reminder_zone(zone));
         let when = self.test(written.when.as_ref());
         let actions = self.actions(place, Some(&written.actions));
+
         let by = &written.by.0;
         self.at_most(by.len(), MAX_LISTED, "times in `by`", &written.place);
         let leads: Vec<_> = by.iter().map(|lead| self.lead(lead)).collect();
@@ -42,6 +43,7 @@ impl Builder<'_> {
             let message = format!("`by` lists `{}` twice", lead.source);
             self.problems.error(&written.place, message);
         }
+
         Some(Reminder {
             place: place.to_string(),
             before: before?,
@@ -130,6 +132,7 @@ impl Builder<'_> {
             self.problems.error(&map.place, "the duration is out of range (years -9999 to 9999)");
             return None;
         };
+
         let mut words = Vec::new();
         for (count, unit) in [(months, "month"), (weeks, "week"), (days, "day")] {
             match count {

@@ -21,12 +21,14 @@ impl Builder<'_> {
                 let on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
                 let where_ = self.test(rule.where_.as_ref());
                 let when = self.test(rule.when.as_ref());
+
                 if on.is_empty() && rule.when.is_none() {
                     self.problems.coded(Code::MissingKey("on joins leaves when")).error(&rule.place, "an exit rule needs `on`, `joins`, `leaves` or `when`; without them it would end every execution");
                 }
                 if on.is_empty() && rule.where_.is_some() {
                     self.problems.coded(Code::NeedsSignal).error(&rule.place, "`where` tests the signal, but this exit rule names none with `on`; use `when`");
                 }
+
                 Some(Exit {
                     place: Part::Exit(i).of(None).to_string(),
                     on,
@@ -87,7 +89,9 @@ impl Builder<'_> {
         }
         let texts: Vec<String> = names.iter().map(|name| name.text.clone()).collect();
         let difference = self.known.identity.as_ref().and_then(|s| s.differs_from(&texts));
-        if let (Some(message), Some(first)) = (difference, names.first()) {
+        if let Some(message) = difference
+            && let Some(first) = names.first()
+        {
             let help = "use the workspace's identifiers in their order, or remove `identify_by`";
             self.problems.warning(&first.place, message, help);
         }
@@ -98,6 +102,7 @@ impl Builder<'_> {
         let Some(rule) = rule else {
             return Some(Reentry::AfterExit { wait: Span(0) });
         };
+
         let wait = match &rule.wait {
             Some(wait) => {
                 let exact = self.wait(wait)?.exact();
@@ -111,6 +116,7 @@ impl Builder<'_> {
             }
             None => Span(0),
         };
+
         let mode = rule.mode.as_ref().map_or("after_exit", |mode| mode.text.as_str());
         let made = match mode {
             "never" => Reentry::Never,
@@ -133,6 +139,7 @@ impl Builder<'_> {
                 return None;
             }
         };
+
         if let Some(wait) = &rule.wait {
             self.problems.error(
                 wait.place(),
@@ -183,6 +190,7 @@ impl Builder<'_> {
                         VariableKind::Any
                     }
                 };
+
                 let from = self.optional(variable.from.as_ref())?;
                 Some(Variable { name: name.text.clone(), kind, from })
             })

@@ -86,6 +86,7 @@ impl Builder<'_> {
             self.problems.error(&split.place, message);
             return;
         }
+
         let total: u32 = groups.iter().map(|group| group.share.hundredths).sum();
         if total != DRAWS {
             let total = f64::from(total) / 100.0;
@@ -95,6 +96,7 @@ impl Builder<'_> {
                 "change them so that they add up to 100",
             );
         }
+
         let mut names = BTreeSet::new();
         for name in groups.iter().map(|group| &group.group) {
             if !names.insert(&name.text) {
@@ -102,6 +104,7 @@ impl Builder<'_> {
                 self.problems.error(&name.place, message);
             }
         }
+
         for extra in groups.iter().filter(|g| g.holdout == Some(true)).skip(1) {
             self.problems.error_with_help(
                 &extra.place,

@@ -18,6 +18,7 @@ impl Builder<'_> {
         let reminders = self.reminders(stage);
         let stalled_after = self.optional_wait(stage.stalled_after.as_ref());
         let deadlines = self.deadlines(Some(&name), stage.deadline.as_ref());
+
         let ways = listed(stage.transitions.as_ref());
         self.at_most(ways.len(), MAX_TRANSITIONS, "transitions", &stage.place);
         let transitions: Vec<_> = ways
@@ -29,6 +30,7 @@ impl Builder<'_> {
             let message = "a stage can have only one `otherwise`";
             self.problems.error(&extra.place, message);
         }
+
         let split = self.split(stage);
         if stage.end.is_some() {
             self.an_end_has_no_ways(stage);
@@ -37,6 +39,7 @@ impl Builder<'_> {
         if application.is_some() {
             self.features.insert(Feature::Owners);
         }
+
         Some(Stage {
             application: application.unwrap_or_default(),
             title: stage.title.as_ref().map_or_else(|| name.clone(), |title| title.text.clone()),
@@ -80,6 +83,7 @@ impl Builder<'_> {
         if let Some(one_too_many) = list.get(MAX_LISTED) {
             self.at_most(list.len(), MAX_LISTED, "repeats", &one_too_many.place);
         }
+
         let repeats: Vec<_> = list
             .iter()
             .enumerate()
@@ -88,6 +92,7 @@ impl Builder<'_> {
                 let every = self.rhythm(&repeat.every);
                 let actions = self.actions(place, Some(&repeat.actions));
                 let when = self.test(repeat.when.as_ref());
+
                 let reads_round = actions
                     .iter()
                     .flatten()
@@ -97,6 +102,7 @@ impl Builder<'_> {
                 if reads_round || repeat.when.is_some() {
                     self.features.insert(Feature::Rounds);
                 }
+
                 Some(Repeat {
                     place: place.to_string(),
                     every: every?,
@@ -127,9 +133,11 @@ impl Builder<'_> {
             .map(|(name, value)| Some((name.text.clone(), self.expression(value)?)))
             .collect();
         self.at_most(keep.len(), MAX_LISTED, "kept values", &way.place);
+
         self.staying = way.to.is_none();
         let actions = self.actions(place, way.actions.as_ref());
         self.staying = false;
+
         let trigger = trigger?;
         self.tests_fit(way, &trigger);
         if matches!((to, &trigger), (Some(None), Trigger::ByHand)) {
@@ -140,6 +148,7 @@ impl Builder<'_> {
             );
             return None;
         }
+
         let when = when?;
         if matches!(trigger, Trigger::Condition)
             && let Some(when) = &when
@@ -152,6 +161,7 @@ impl Builder<'_> {
                 "use `after`, `at` or a deadline",
             );
         }
+
         Some(Transition {
             place: place.to_string(),
             to: to?,
@@ -252,7 +262,10 @@ impl Builder<'_> {
             );
             return None;
         }
-        if let (Some(period), None) = (&way.period, &way.idle) {
+
+        if let Some(period) = &way.period
+            && way.idle.is_none()
+        {
             // An `idle` that could not be read has been reported already.
             if !self.problems.reported_below(&way.place.path) {
                 let message = "`for` applies only to `idle`";
@@ -260,20 +273,25 @@ impl Builder<'_> {
             }
             return None;
         }
+
         if way.otherwise.is_some() {
             self.features.insert(Feature::Otherwise);
         }
         if way.otherwise == Some(true) {
             return self.otherwise(way, !present.is_empty() || way.within.is_some());
         }
+
         let bounded = matches!(present.first(), Some(&("all" | "sequence" | "absent")));
-        if let (Some(within), false) = (&way.within, bounded) {
+        if let Some(within) = &way.within
+            && !bounded
+        {
             self.problems
                 .coded(Code::NeedsSignal)
                 .error(within.place(), "`within` applies only to all, sequence and absent");
             return None;
         }
         let within = self.optional_wait(way.within.as_ref());
+
         if let Some(on) = &way.on {
             let kinds = self.kinds(&on.0);
             self.distinct(&on.0, "on");
@@ -338,6 +356,7 @@ impl Builder<'_> {
                 return None;
             }
         };
+
         match within? {
             Some(within) => Some(Trigger::Absent { kind: kinds.pop()?, after, within }),
             None => {

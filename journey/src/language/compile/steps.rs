@@ -19,8 +19,8 @@ impl Builder<'_> {
             self.problems
                 .error(place, format!("`{key}` is empty; at least one signal type is expected"));
         }
-        let what = "signal types in one pattern";
-        self.at_most(written.len(), MAX_LISTED, what, place);
+        self.at_most(written.len(), MAX_LISTED, "signal types in one pattern", place);
+
         let mut kinds = Vec::new();
         let mut filters = Vec::new();
         let mut bare = Vec::new();
@@ -41,6 +41,7 @@ impl Builder<'_> {
         if key == "all" {
             self.distinct(&bare, key);
         }
+
         let kinds = kinds.into_iter().collect::<Option<_>>()?;
         Some((kinds, filters.into_iter().collect::<Option<_>>()?))
     }

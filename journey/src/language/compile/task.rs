@@ -22,6 +22,7 @@ impl Builder<'_> {
                 );
             }
         }
+
         let Some((node, at)) = entries.get(OUTCOMES) else {
             return;
         };
@@ -49,6 +50,7 @@ impl Builder<'_> {
             );
             return;
         };
+
         self.features.insert(Feature::TaskOutcomes);
         let mut seen = BTreeSet::new();
         if let Some(twice) = outcomes.iter().find(|outcome| !seen.insert(*outcome)) {

@@ -29,12 +29,14 @@ fn the_example_in_full_colour_compiles_as_it_is() {
         Reentry::AfterExit { wait: crate::data::time::Span::from_seconds(86_400) }
     );
     assert_eq!(compiled.identify_by, ["application_id", "lead_id", "email", "phone"]);
+
     let facts: Vec<String> = compiled.facts.paths.iter().map(ToString::to_string).collect();
     assert_eq!(facts, ["Books.Invoice.Status", "Desk.Department.Status"]);
     assert!(
         compiled.listens.contains("email.opened")
             && compiled.listens.contains("desk.ticket.closed")
     );
+
     let applied = &compiled.stages[0];
     assert_eq!(applied.transitions[0].place, "stage/applied/transition/0");
     assert_eq!(applied.transitions[0].actions[0].place, "stage/applied/transition/0/do/0");
@@ -146,6 +148,7 @@ fn due(wait: &str) -> String {
         Ok(checked) => checked.compiled,
         Err(problems) => return problems[0].message.clone(),
     };
+
     let key = crate::data::signal::Identifier { name: "id".to_owned(), value: "1".to_owned() };
     let since = crate::customers::customer::Attribute {
         value: crate::data::value::Value::String("2026-12-24T18:00:00Z".to_owned()),
@@ -168,6 +171,7 @@ fn due(wait: &str) -> String {
     let now = crate::data::time::Time::parse("2026-11-20T14:00:00Z").unwrap();
     let scope =
         crate::language::expr::Scope { signal: None, customer: &customer, execution: None, now };
+
     match &compiled.stages[0].transitions[0].trigger {
         Trigger::After(wait) => match wait.due(now, &compiled.base, &scope) {
             Ok(time) => format!("{time} ({})", wait.source),
@@ -218,6 +222,7 @@ fn waits_have_these_forms() {
             "2026-11-28T12:00:00Z (4h of business time in UTC)",
         ),
     ];
+
     for (wait, expected) in cases {
         assert_eq!(due(wait), expected, "{wait}");
     }
@@ -242,6 +247,7 @@ stages:
         endpoints: Some(names.iter().map(|n| (*n).to_owned()).collect()),
         ..Known::default()
     };
+
     let compiled = Journey::compile(text, &known(&["crm"])).unwrap().compiled;
     let shown: Vec<String> = compiled.stages[0]
         .enter
@@ -260,6 +266,7 @@ stages:
             "stage/x/enter/4 task Some(\"{{ vars.team }}\") None",
         ]
     );
+
     let Body::Map(body) = &compiled.stages[0].enter[0].body else { panic!("the body is a map") };
     assert!(matches!(&body["id"], Body::Text(t) if t.source == "{{ customer.id }}"));
     assert!(matches!(&body["n"], Body::Plain(crate::data::value::Value::Double(n)) if *n == 1.5));
@@ -303,6 +310,7 @@ fn empty_and_misplaced_values_are_reported_with_their_location() {
     let stage = |inside: &str| {
         format!("{head}stages:\n - {{ stage: x, {inside} }}\n - {{ stage: y, end: done }}")
     };
+
     // (text, everything that is reported)
     let cases: Vec<(String, &[&str])> = vec![
         (format!("{head}stages: []"), &["1:1 a journey needs at least one stage"]),
@@ -342,6 +350,7 @@ fn empty_and_misplaced_values_are_reported_with_their_location() {
             &["4:55 a condition must be true or false, found a whole number (`3`)"],
         ),
     ];
+
     for (text, expected) in cases {
         let problems = match Journey::compile(&text, &Known::default()) {
             Ok(checked) => checked.warnings,

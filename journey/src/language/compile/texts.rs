@@ -88,7 +88,8 @@ impl Builder<'_> {
     /// Compiles a condition. A constant must be a boolean.
     pub(super) fn test(&mut self, condition: Option<&Condition>) -> Option<Option<Expression>> {
         let test = self.optional(condition)?;
-        if let (Some(condition), Some(test)) = (condition, &test)
+        if let Some(condition) = condition
+            && let Some(test) = &test
             && let Some(value) = test.constant()
             && !matches!(value, Value::Bool(_))
         {
@@ -111,11 +112,13 @@ impl Builder<'_> {
             self.texts.has_literal_tags = true;
             self.problems.warning(&prose.place, "the text is not read as Liquid, because this file was first published without it", "any edit to the file turns Liquid on, so first put tags for the receiver in `{% raw %}`");
         }
+
         let is_computed = prose.text.contains("{{") || (has_tags && syntax == Syntax::Liquid);
         // Plain text is cheap, so it does not count towards the limits.
         if is_computed && !self.room(prose.text.len(), &prose.place) {
             return None;
         }
+
         match self.parse_text(prose) {
             Ok(template) => {
                 template.expressions().for_each(|e| self.mentioned(e, &prose.place));
@@ -128,6 +131,7 @@ impl Builder<'_> {
                 if template.needs_liquid() {
                     self.features.insert(Feature::Liquid);
                 }
+
                 if let Some((message, help)) = template.ambiguous_hyphen() {
                     self.problems.warning(&prose.place, message, help);
                 }
@@ -189,7 +193,8 @@ impl Builder<'_> {
         let mut nearby = self.document.lines().zip(1..).skip(skipped).take(2);
         match nearby.find_map(|(text, number)| Some((text.strip_suffix(wanted)?, number))) {
             Some((indent, number)) => {
-                (place.line, place.column) = (number, indent.len() as u32 + column)
+                place.line = number;
+                place.column = indent.len() as u32 + column;
             }
             None => message += &format!(" (line {line} of the text)"),
         }
@@ -208,6 +213,7 @@ impl Builder<'_> {
                 expression.compared_with_numbers().into_iter().map(|path| (path, place.clone()));
             self.texts.uses.numbers.extend(numbers);
         }
+
         self.texts.facts.extend(expression.mentions().iter().cloned());
         for kind in expression.happened() {
             self.texts.happened.insert(kind.clone());
@@ -225,6 +231,7 @@ impl Builder<'_> {
                 self.texts.results.insert(name.clone());
             }
         }
+
         let is_notes = |path: &FactPath| matches!(&path.0[..], [root, _, field] if root == "action" && field == "notes");
         if expression.builtins().iter().any(is_notes) {
             self.features.insert(Feature::TaskOutcomes);
@@ -254,7 +261,9 @@ impl Builder<'_> {
 
     fn refuse(&mut self, place: &Location, what: &str, refused: &Refused) {
         let mut place = place.clone();
-        if let (Some(inner), Some((line, column))) = (place.inner, refused.place) {
+        if let Some(inner) = place.inner
+            && let Some((line, column)) = refused.place
+        {
             // The string appears verbatim in the document, so positions in it map directly.
             place.column = if line == 1 { inner + column - 1 } else { column };
             place.line += line - 1;

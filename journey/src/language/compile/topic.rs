@@ -28,6 +28,7 @@ impl Builder<'_> {
             NodeKind::Text(text) => Some(text.clone()),
             _ => None,
         };
+
         let is_email = kind.goes_to(Destination::Relay);
         let mut parts = ["text", "html"].into_iter().filter_map(text);
         if is_email && parts.any(|part| has_preferences_link(&part)) {
@@ -39,11 +40,13 @@ impl Builder<'_> {
                 self.use_topic(topic, &entries[key].1);
             }
         }
+
         let is_exempt = options.required || options.internal == Some(true);
         options.topic = self.topic.clone().filter(|_| !is_exempt);
         let Some((_, at)) = entries.get("topic") else {
             return;
         };
+
         let name = text("topic").unwrap_or_default();
         let policy = self.known.contact.clone();
         if kind.goes_to(Destination::Worker) {
@@ -75,6 +78,7 @@ impl Builder<'_> {
             }
             return;
         }
+
         let to = text("to").unwrap_or_default();
         let sends_messages = self.known.definitions.get(&to).is_some_and(|d| d.has_messages());
         if is_exempt {

@@ -147,9 +147,10 @@ impl Builder<'_> {
     fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<WaitKind> {
         let zone = self.fixed_zone(c.zone.as_ref());
         let at = self.read(c.at.as_ref(), clock);
+
         let spans = [&c.days, &c.weeks, &c.months, &c.years].iter().any(|s| s.is_some());
-        let forms = [spans, c.date.is_some(), c.field.is_some(), c.business.is_some()];
-        let forms = forms.iter().filter(|form| **form).count();
+        let is_written = [spans, c.date.is_some(), c.field.is_some(), c.business.is_some()];
+        let forms = is_written.iter().filter(|form| **form).count();
         if forms == 0 && self.problems.reported_below(&c.place.path) {
             // The key that selects the form is invalid, which has been reported already.
             return None;
@@ -158,6 +159,7 @@ impl Builder<'_> {
             self.problems.error(&c.place, format!("a wait written as a map needs {FORMS}"));
             return None;
         }
+
         let business_only = c.hours.is_some() || c.holidays.is_some();
         if business_only && c.business.is_none() {
             self.problems.error(&c.place, "`hours` and `holidays` apply only to `business`");
@@ -168,6 +170,7 @@ impl Builder<'_> {
         if c.at.is_some() && c.business.is_some() {
             self.problems.error(&c.place, "`at` cannot be used with `business`");
         }
+
         if let Some(date) = &c.date {
             let is_local = local.zone.is_some() || local.weekdays.is_some();
             // Use the date's own time of day, unless `at` overrides it.
@@ -183,11 +186,13 @@ impl Builder<'_> {
                 }
                 return Some(WaitKind::Point(time));
             }
+
             let local: civil::DateTime = self.read(Some(date), date_of)?;
             let local = at.map_or(local, |at| local.date().to_datetime(at));
             let point = self.point(local, &zone, &c.place)?;
             return Some(if is_local { WaitKind::Date { time: local, zone } } else { point });
         }
+
         if let Some(field) = &c.field {
             let offset = match &c.offset {
                 Some(offset) => self.exact(offset)?,
@@ -195,6 +200,7 @@ impl Builder<'_> {
             };
             return Some(WaitKind::Field { field: self.time(field)?, offset, at, zone });
         }
+
         if let Some(business) = &c.business {
             let span = self.exact(business)?;
             if span.0 < 0 || span > wait::LONGEST_BUSINESS {
@@ -204,6 +210,7 @@ impl Builder<'_> {
             }
             return Some(WaitKind::Business { span, open: self.open(c, zone)? });
         }
+
         let number = |count: &Option<Count>| i64::from(count.as_ref().map_or(0, |c| c.number));
         let span = jiff::Span::new()
             .try_days(number(&c.days))
@@ -305,7 +312,8 @@ fn open_hours(text: &str) -> Result<(civil::Time, civil::Time), String> {
         )
     };
     let (from, to) = text.split_once('-').ok_or_else(refuse)?;
-    let (from, to) = (clock(from.trim())?, clock(to.trim())?);
+    let from = clock(from.trim())?;
+    let to = clock(to.trim())?;
     if from < to { Ok((from, to)) } else { Err(refuse()) }
 }
 
@@ -335,7 +343,9 @@ fn source(c: &Calendar) -> String {
     parts.extend(c.field.as_ref().map(|field| field.text.clone()));
     parts.extend(c.offset.as_ref().map(|offset| format!("offset {}", offset.text)));
     parts.extend(c.business.as_ref().map(|business| format!("{} of business time", business.text)));
-    if let (Some(days), None) = (&c.weekdays, &c.business) {
+    if let Some(days) = &c.weekdays
+        && c.business.is_none()
+    {
         let lead = if parts.is_empty() { "the next" } else { "on" };
         parts.push(format!("{lead} {}", day_list(days)));
     }

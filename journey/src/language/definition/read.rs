@@ -197,6 +197,7 @@ impl<'n> Map<'n> {
             );
             return None;
         };
+
         repeated(entries, path, problems);
         for (key, _) in entries.iter().filter(|(key, _)| !keys.contains(&key.name.as_str())) {
             let place = key_place(key, path);
@@ -212,6 +213,7 @@ impl<'n> Map<'n> {
                 ),
             }
         }
+
         Some(Map { entries, node, path, what })
     }
 

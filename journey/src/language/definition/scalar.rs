@@ -280,6 +280,7 @@ impl Read for Action {
             );
             return None;
         };
+
         let Some(kind) = ActionKind::named(&key.name) else {
             let words: Vec<&str> = ActionKind::ALL.iter().map(|kind| kind.word()).collect();
             let known = crate::problem::nearest(&key.name, words.iter().copied());
@@ -291,6 +292,7 @@ impl Read for Action {
             problems.error_with_help(&key_place(key, path), message, help);
             return None;
         };
+
         let body =
             EndpointBody { node: body.clone(), place: Location::of(body, &below(path, &key.name)) };
         Some(Action { kind, body, place })
@@ -405,6 +407,7 @@ impl JsonSchema for Action {
                         }
                     }
                 });
+
                 let options = [
                     ("required", kind.can_be_message(), "Send it despite opt-outs, caps, quiet hours and exits."),
                     ("only_in_stage", kind.can_be_message(), "Withdraw it if the customer leaves the stage before it is sent. Default: true inside `repeat` and `remind`."),
@@ -435,6 +438,7 @@ impl JsonSchema for Action {
                 (kind.word().to_owned(), schema)
             })
             .collect();
+
         json_schema!({
             "description": "An action, written as its kind followed by its settings. Text can contain `{{ expressions }}`.",
             "type": "object",

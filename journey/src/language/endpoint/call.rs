@@ -106,17 +106,20 @@ impl Definition {
         if self.operations.is_empty() {
             return Ok(call);
         }
+
         let Ok(Value::Map(mut given)) = Value::from_json(&action.body) else {
             return Err("the action's body must be a map of the operation's inputs".to_owned());
         };
         let name = given.remove(OPERATION).map(|name| name.to_text());
         let operation = self.select(action.kind, name.as_deref())?;
+
         for (name, value) in given {
             let input = operation.input(&name)?;
             if !is_blank(&value) {
                 call.inputs.insert(name, input.convert(value)?);
             }
         }
+
         for input in &operation.inputs {
             if call.inputs.contains_key(&input.name) {
                 continue;
@@ -127,6 +130,7 @@ impl Definition {
             let default = input.default.clone();
             call.inputs.extend(default.map(|value| (input.name.clone(), value)));
         }
+
         call.operation = Some(operation);
         Ok(call)
     }
@@ -163,6 +167,7 @@ pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec
                 .collect();
         }
     }
+
     let needs_id = match action.kind {
         ActionKind::Update | ActionKind::Convert | ActionKind::Tag => false,
         // Without an ID, each `create` action makes a different record.

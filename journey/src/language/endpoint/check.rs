@@ -11,6 +11,7 @@ impl Definition {
         if self.operations.is_empty() {
             return Vec::new();
         }
+
         let Body::Map(given) = &action.body else {
             return vec!["`body` must be a map of the operation's inputs".to_owned()];
         };
@@ -23,6 +24,7 @@ impl Definition {
             Ok(operation) => operation,
             Err(problem) => return vec![problem],
         };
+
         let is_omitted = |body: &Body| matches!(body, Body::Plain(value) if is_blank(value));
         let mut problems = Vec::new();
         for (name, body) in given.iter().filter(|(name, _)| *name != OPERATION) {
@@ -32,6 +34,7 @@ impl Definition {
                 Err(problem) => problems.push(problem),
             }
         }
+
         for input in operation.inputs.iter().filter(|input| !input.optional) {
             if given.get(&input.name).is_none_or(is_omitted) {
                 problems.push(operation.missing(input));

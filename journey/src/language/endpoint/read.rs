@@ -11,6 +11,7 @@ use super::{
 use crate::data::value::Value;
 use crate::language::definition::is_slug;
 use crate::language::document::{self, Node, NodeKind};
+use crate::language::expr::Expression;
 use crate::problem::short;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,6 +137,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
         "operations",
     ];
     let fields = Fields::read(&root, &keys)?;
+
     let auth = fields.get("auth").map(auth::read).transpose()?;
     let mut headers = Vec::new();
     let mut query = Vec::new();
@@ -146,6 +148,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     for (name, node) in fields.entries("query")? {
         query.push((name.to_owned(), constant(node)?));
     }
+
     let written = fields.entries("operations")?;
     if let Some((_, node)) = written.get(MAX_OPERATIONS) {
         let message = format!("an endpoint can have at most {MAX_OPERATIONS} operations");
@@ -155,6 +158,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     for (name, node) in written {
         operations.push(operation(name, node, auth.as_ref())?);
     }
+
     Ok(Definition {
         source: source.to_owned(),
         auth,
@@ -235,6 +239,7 @@ fn input(name: &str, node: &Node) -> Result<Input, String> {
     if RESERVED.contains(&name) {
         return Err(at(node, format!("`{name}` is reserved; rename the input")));
     }
+
     let mut input = Input {
         name: name.to_owned(),
         description: String::new(),
@@ -247,6 +252,7 @@ fn input(name: &str, node: &Node) -> Result<Input, String> {
         input.description.clone_from(description);
         return Ok(input);
     }
+
     let keys = ["description", "type", "optional", "default", "slashes"];
     let fields = Fields::read(node, &keys)?;
     input.slashes = fields.flag("slashes")?;
@@ -310,6 +316,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         "unsubscribed",
     ];
     let fields = Fields::read(node, &keys)?;
+
     let mut inputs = Vec::new();
     for (name, node) in fields.entries("inputs")? {
         inputs.push(input(name, node)?);
@@ -329,23 +336,16 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         (Some(json), None) => Some((Encoding::Json, shape(json, &names)?)),
         (None, Some(form)) => Some((Encoding::Form, shape(form, &names)?)),
     };
+
     let mut headers = Vec::new();
     for (name, node) in fields.entries("headers")? {
         check_header(name, auth).map_err(|why| at(node, why))?;
         let value = Shape::read(Value::String(text(node)?), &names);
         headers.push((name.to_ascii_lowercase(), value.map_err(|why| at(node, why))?));
     }
-    let keys = match fields.get("order_by") {
-        None => &[][..],
-        Some(node) => match &node.kind {
-            NodeKind::List(keys) => keys.as_slice(),
-            _ => std::slice::from_ref(node),
-        },
-    };
-    let mut order_by = Vec::new();
-    for key in keys {
-        order_by.push(expression(&text(key)?, &declared).map_err(|why| at(key, why))?);
-    }
+
+    let order_by = ordering_keys(fields.get("order_by"), &declared)?;
+
     let recipient = fields.text("recipient")?;
     let is_address = |input: &Input| {
         Some(&input.name) == recipient.as_ref() && !input.optional && input.kind == InputKind::Text
@@ -353,9 +353,12 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     if recipient.is_some() && !inputs.iter().any(is_address) {
         return Err(at(node, "`recipient` must name a required text input"));
     }
-    if let (Some(rule), None) = (fields.get("unsubscribed"), &recipient) {
+    if let Some(rule) = fields.get("unsubscribed")
+        && recipient.is_none()
+    {
         return Err(at(rule, "`unsubscribed` needs `recipient`"));
     }
+
     let path = match fields.get("path") {
         Some(node) => path(node, &names)?,
         None => Text::read("", &names)?,
@@ -369,6 +372,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         let why = format!("`slashes` has no effect unless `path` contains `{{{{ {name} }}}}`");
         return Err(at(node, why));
     }
+
     Ok(Operation {
         name: name.to_owned(),
         description: fields.text("description")?.unwrap_or_default(),
@@ -385,4 +389,16 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
         rules: fields.rules(&declared)?,
         inputs,
     })
+}
+
+/// Reads `order_by`, which is one expression over the `declared` inputs or a list of them.
+fn ordering_keys(written: Option<&Node>, declared: &[&str]) -> Result<Vec<Expression>, String> {
+    let keys = match written {
+        None => &[][..],
+        Some(node) => match &node.kind {
+            NodeKind::List(keys) => keys.as_slice(),
+            _ => std::slice::from_ref(node),
+        },
+    };
+    keys.iter().map(|key| expression(&text(key)?, declared).map_err(|why| at(key, why))).collect()
 }

@@ -48,10 +48,12 @@ impl Call<'_> {
         let Some(operation) = self.operation else {
             return Ok(request);
         };
+
         let key = Value::String(idempotency_key.to_owned());
         let mut bindings = self.bindings();
         bindings.push((IDEMPOTENCY_KEY, &key));
         let values = Values { bindings: &bindings };
+
         request.method.clone_from(&operation.method);
         request.path = path(operation, &values)?;
         let query = fields("query", operation.query.fill(&values)?)?;
@@ -67,6 +69,7 @@ impl Call<'_> {
             }
             request.headers.push((name.clone(), value));
         }
+
         request.payload = match &operation.body {
             None => Payload::Empty,
             Some((Encoding::Form, shape)) => Payload::Form(fields("form", shape.fill(&values)?)?),
@@ -96,6 +99,7 @@ fn path(operation: &Operation, values: &Values<'_>) -> Result<String, String> {
                         short(&value)
                     ));
                 }
+
                 let keeps_slashes =
                     operation.inputs.iter().any(|one| one.slashes && one.name == expression.source);
                 // Some servers ignore what follows a semicolon in a segment, and some decode a path
@@ -135,6 +139,7 @@ fn fields(what: &str, value: Option<Value>) -> Result<Vec<(String, String)>, Str
             }
         }
     }
+
     let mut fields = Vec::new();
     match value {
         None => {}

@@ -68,8 +68,10 @@ impl Call<'_> {
     pub fn retry_after(&self, response: &Response) -> Duration {
         let rule = self.rule(|rules| &rules.retry_after);
         let value = rule.and_then(|rule| self.eval(rule, response).ok());
-        let seconds = value.and_then(|value| value.to_text().trim().parse::<f64>().ok());
-        let seconds = seconds.filter(|seconds| *seconds > 0.0).unwrap_or_default();
+        let seconds = value
+            .and_then(|value| value.to_text().trim().parse::<f64>().ok())
+            .filter(|seconds| *seconds > 0.0)
+            .unwrap_or_default();
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)
     }
 
@@ -94,7 +96,10 @@ impl Call<'_> {
             .and_then(|rule| eval(rule).ok())
             .filter(|value| *value != Value::Null);
         let mut why = explained.as_ref().unwrap_or(&response.body).to_text();
-        if let (Some(rule), true, None) = (done, is_success, &explained) {
+        if let Some(rule) = done
+            && is_success
+            && explained.is_none()
+        {
             why = format!("`{}` is not true for the response {why}", short(&rule.source));
         }
         let retry = self.rule(|rules| &rules.retry).map(eval);

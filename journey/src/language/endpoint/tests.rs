@@ -138,6 +138,7 @@ fn authentication_names_its_credentials_and_its_feature_level() {
         assert_eq!(definition.credentials().join(" "), credentials, "{text}");
         assert_eq!(definition.has_options(), has_options, "{text}");
     }
+
     for (text, problem) in [
         ("operations: { a: { inputs: { b: { slashes: true } } } }".to_owned(), "has no effect"),
         ("auth: { basic: { username: a, password: b } }".to_owned(), "as a credential"),
@@ -161,11 +162,13 @@ fn rules_decide_what_a_response_means() {
             body: Value::from_json(body.as_bytes()).unwrap(),
         })
     };
+
     let update = update("7", "");
     let success = r#"{"code":"SUCCESS","details":5,"message":"m"}"#;
     assert_eq!(judge(&update, 200, success), Verdict::Done(Ok(Value::Int(5))));
     let missing = judge(&update, 200, r#"{"code":"SUCCESS"}"#);
     assert!(matches!(missing, Verdict::Done(Err(_))), "{missing:?}");
+
     for (status, body, retried) in [
         (207, r#"{"code":"INVALID","message":"m"}"#, false),
         (200, r#"{"message":"m"}"#, false),
@@ -179,6 +182,7 @@ fn rules_decide_what_a_response_means() {
         let expected = if retried { Verdict::Retry } else { Verdict::Failed };
         assert_eq!(judge(&update, status, body), expected("m".into()), "{status} {body}");
     }
+
     let charge = action(ActionKind::Webhook, r#"{"operation":"charge","fields":{}}"#);
     assert_eq!(judge(&charge, 409, "1"), Verdict::Done(Ok(Value::Int(1))));
 }
@@ -229,8 +233,10 @@ fn publishing_checks_operations_and_inputs() {
         let messages: Vec<String> = problems.into_iter().map(|p| p.message).collect();
         messages.join("\n")
     };
+
     assert_eq!(compile("update: { to: crm, record: a, id: 1, fields: { b: c } }"), "");
     assert_eq!(compile("webhook: { to: crm, operation: sms, body: { to: x } }"), "");
+
     for (action, expected) in [
         ("tag: { to: crm }", "no operation `tag`"),
         ("webhook: { to: crm, operation: smss }", "did you mean `sms`?"),

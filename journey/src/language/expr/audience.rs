@@ -41,6 +41,7 @@ pub(super) fn rewrite_arguments<'a>(
     if !names.iter().any(|name| source.contains(name)) {
         return Cow::Borrowed(source);
     }
+
     let bytes = source.as_bytes();
     let mut quoted = String::new();
     let mut copied = 0;
@@ -50,6 +51,7 @@ pub(super) fn rewrite_arguments<'a>(
             at = after_text(bytes, at);
             continue;
         }
+
         let starts_name =
             at == 0 || !(bytes[at - 1].is_ascii_alphanumeric() || b"_.".contains(&bytes[at - 1]));
         let rest = source.get(at..).filter(|_| starts_name);
@@ -61,13 +63,16 @@ pub(super) fn rewrite_arguments<'a>(
             at += 1;
             continue;
         };
+
         let start = source.len() - inside.len();
         let literals =
             arguments.into_iter().enumerate().map(|(place, argument)| rewrite(place, argument));
         quoted.push_str(&source[copied..start]);
         quoted.push_str(&literals.collect::<Vec<_>>().join(","));
-        (copied, at) = (start + length, start + length);
+        at = start + length;
+        copied = at;
     }
+
     quoted.push_str(&source[copied..]);
     Cow::Owned(quoted)
 }
@@ -152,6 +157,7 @@ pub(super) fn total(call: &CallExpr, options: &Options) -> Result<Measure, Strin
                 .to_owned());
         }
     };
+
     Ok(Measure::new(
         kind,
         happened::signal_type(name, unquoted(signal_type))?,

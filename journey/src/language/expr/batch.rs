@@ -53,7 +53,8 @@ impl Batch {
         let nobody = bindings::nobody();
         let mut eval = Eval::new(base, &bindings::scope_of(&nobody)).bound(bindings);
         let budget = base.cost.min(self.left.get());
-        (eval.batch, eval.left) = (Some(self), budget);
+        eval.batch = Some(self);
+        eval.left = budget;
         let result = eval.eval(&expression.node).map(Cow::into_owned);
         self.spend(budget - eval.left);
         eval.exceeded.map_or(Ok(result), |why| Err(Exceeded(why)))

@@ -69,6 +69,7 @@ fn collect(node: &Node, path: &str, found: &mut Vec<Value>) {
         }
         _ => &[],
     };
+
     for operand in operands {
         collect(operand, path, found);
     }

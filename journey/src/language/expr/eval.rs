@@ -204,7 +204,8 @@ impl<'a> Eval<'a> {
             }
             _ => self.args(nodes)?,
         };
-        if let (Function::Contains, [list, item]) = (function, &args[..])
+        if let Function::Contains = function
+            && let [list, item] = &args[..]
             && self.is_lenient
             && matches!(**list, Value::List(_))
         {
@@ -296,7 +297,8 @@ impl<'a> Eval<'a> {
     /// Evaluates an operand that must be a boolean.
     pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, Miss> {
         let value = self.filled(node)?;
-        if let (Value::String(text), true) = (value.as_ref(), self.is_lenient)
+        if let Value::String(text) = value.as_ref()
+            && self.is_lenient
             && let Some(truth) = reading::boolean(text)
         {
             return Ok(truth);

@@ -114,6 +114,7 @@ pub(super) fn call(
             eval.charge_bytes(s.len())?;
         }
     }
+
     let refuse = || {
         let found: Vec<&str> = args.iter().map(|a| a.kind()).collect();
         let name = FUNCTIONS.iter().find(|f| f.1 == function).map_or("?", |f| f.0);
@@ -191,6 +192,7 @@ pub(super) fn call(
         (Function::Decode(decoder), [value]) => decode(eval, decoder, value)?,
         _ => return Err(refuse()),
     };
+
     if let Value::String(s) = &made {
         eval.charge_bytes(s.len())?;
     }

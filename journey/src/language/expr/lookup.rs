@@ -74,9 +74,8 @@ pub(super) fn path<'a>(
 
 /// The value at a path in `signal.attributes`.
 pub(super) fn signal_attribute<'a>(scope: &Scope<'a>, path: &Path) -> Option<Cow<'a, Value>> {
-    let (Root::Signal, Some((first, fields))) = (&path.root, path.fields.split_first()) else {
-        return None;
-    };
+    let Root::Signal = &path.root else { return None };
+    let (first, fields) = path.fields.split_first()?;
     let all = Value::Map(scope.signal.filter(|_| first == "attributes")?.attributes.clone());
     below(&all, fields).cloned().map(Cow::Owned)
 }
@@ -161,6 +160,7 @@ fn execution<'a>(
             _ => Value::String(journey.field(name, scope)?),
         })
     };
+
     match fields {
         [] => {
             let names = ["stage", "visits", "entered_at", "started_at"];

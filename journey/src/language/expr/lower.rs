@@ -73,6 +73,7 @@ impl Lowering {
         if depth > MAX_DEPTH {
             return Err(format!("nests deeper than {MAX_DEPTH} levels"));
         }
+
         if let Some(path) = self.path(expr)? {
             return Ok(path);
         }
@@ -142,6 +143,7 @@ impl Lowering {
             }
         }
         segments.reverse();
+
         if self.local.as_deref() == Some(segments[0].as_str()) {
             return Ok(None);
         }
@@ -203,7 +205,10 @@ impl Lowering {
                 _ => {}
             }
         }
-        if let (Some(target), Some(kind)) = (&call.target, MacroKind::of(&call.func_name)) {
+
+        if let Some(target) = &call.target
+            && let Some(kind) = MacroKind::of(&call.func_name)
+        {
             return self.macro_call(kind, target, args, depth);
         }
         self.function(call, depth)
@@ -250,6 +255,7 @@ impl Lowering {
             self.found.happened.insert(call.kind.clone());
             return Ok(Node::Happened(call));
         }
+
         if audience::TOTALS.contains(&name) && call.target.is_none() {
             let Some(options) = &self.audience else {
                 return Err(format!(
@@ -260,6 +266,7 @@ impl Lowering {
             let measure = audience::total(call, options)?;
             return Ok(self.measure(measure));
         }
+
         if name == audience::IN_AUDIENCE {
             if self.audience.is_some() {
                 return Err("calls `in_audience`, but an audience cannot depend on another; repeat its condition instead".to_owned());
@@ -269,6 +276,7 @@ impl Lowering {
             self.found.audiences.insert(name);
             return Ok(Node::InAudience(key));
         }
+
         let mut args: Vec<&IdedExpr> = call.target.as_deref().into_iter().collect();
         args.extend(&call.args);
         if name == "matches" {
@@ -282,6 +290,7 @@ impl Lowering {
             self.found.needs_re2 |= regex.needs_translation;
             return Ok(Node::Matches(self.boxed(text, depth)?, regex));
         }
+
         let decoder = self.decoders.iter().find(|decoder| decoder.name == name);
         self.found.decodes |= decoder.is_some();
         let Some((function, least, most)) = decoder
@@ -301,6 +310,7 @@ impl Lowering {
                 args.len()
             ));
         }
+
         let mut nodes = Vec::with_capacity(args.len());
         for arg in args {
             nodes.push(self.lower(arg, depth + 1)?);

@@ -28,6 +28,7 @@ pub(super) fn observe(node: &Node, holds: bool, base: &Base, scope: &Scope<'_>) 
     if let Some((subject, relation, other)) = comparison(node) {
         return observer.comparison(subject, relation, other, holds);
     }
+
     let (operand, expected) = match node {
         Node::Not(operand) => (operand.as_ref(), false),
         other => (other, true),
@@ -95,12 +96,14 @@ impl Observer<'_> {
             matches!(subject, Node::Measure(m) if m.has_failed(&customer.audiences, now));
         let actual = self.value(subject).filter(|_| !has_failed);
         let other = self.value(other);
+
         // Quote a string that is compared with another type. Otherwise `"5" == 5` would be
         // explained as "is 5, expected 5".
         let is_text = |value: &Option<Value>| matches!(value, Some(Value::String(_)));
         let is_scalar =
             |value: &Option<Value>| !matches!(value, None | Some(Value::List(_) | Value::Map(_)));
         let quote = is_scalar(&actual) && is_scalar(&other) && is_text(&actual) != is_text(&other);
+
         let is_null = matches!(actual, Some(Value::Null));
         let state = |actual: &str| {
             if is_null { "has no value".to_owned() } else { format!("is `{actual}`") }
@@ -117,6 +120,7 @@ impl Observer<'_> {
                 _ => String::new(),
             },
         };
+
         Observed {
             actual: actual.unwrap_or_default(),
             expected: other.map_or_else(String::new, |other| format!("{relation}{other}")),

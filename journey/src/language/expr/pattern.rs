@@ -56,8 +56,7 @@ fn explain(pattern: &str, error: &BuildError) -> String {
     };
     // The last line has the reason; the lines before it quote the translated pattern.
     let text = error.to_string();
-    let reason = text.lines().last().unwrap_or_default();
-    let reason = reason.trim_start_matches("error: ");
+    let reason = text.lines().last().unwrap_or_default().trim_start_matches("error: ");
     format!("`{pattern}` is not a valid regular expression: {reason}")
 }
 

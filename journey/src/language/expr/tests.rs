@@ -326,6 +326,7 @@ fn invalid_expressions_are_refused() {
     let sum = ["1"; MAX_DEPTH + 5].join("+");
     let path = format!("a{}", ".a".repeat(MAX_DEPTH));
     let selects = format!("f(){}", ".a".repeat(MAX_DEPTH + 5));
+
     expect(&[
         ("", "refused: is empty…"),
         ("a ==", "refused: is not a valid expression: …"),
@@ -375,6 +376,7 @@ fn a_condition_is_shown_in_its_parts() {
             .map(|p| format!("{} -> {:?}", p.source, p.state))
             .collect()
     };
+
     assert_eq!(
         parts("Books.Invoice.Status == \"Paid\" && Desk.Department.Status == \"Active\""),
         [
@@ -384,9 +386,11 @@ fn a_condition_is_shown_in_its_parts() {
     );
     assert_eq!(parts("vars.amount > 9000"), ["vars.amount > 9000 -> No"]);
     assert_eq!(parts("a.b || 1 / 0 == 1").len(), 2);
+
     let any = Expression::parse("a.b || c.d").unwrap();
     assert!(any.any_part_is_enough());
     assert!(!Expression::parse("a.b && c.d").unwrap().any_part_is_enough());
+
     // Each operand becomes one part, however the operands are grouped.
     for source in
         ["a && b && c && d && e", "(a && b) && (c && (d && e))", "a || b || (c || d) || e"]

@@ -49,6 +49,7 @@ impl<'a> Eval<'a> {
             Some(filter) => self.condition(filter, "map"),
             None => Ok(true),
         };
+
         match (call.kind, wanted) {
             (_, Err(miss)) => result.miss(miss)?,
             (_, Ok(false)) => {}

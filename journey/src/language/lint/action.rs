@@ -15,9 +15,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             let what = format!("the action `{kind}` needs `{key}`");
             problems.coded(Code::MissingKey(key)).warning(&written.place, what, help);
         }
-        let (Some(keys), Body::Map(given)) = (kind.keys(), &action.body) else {
-            continue;
-        };
+        let Some(keys) = kind.keys() else { continue };
+        let Body::Map(given) = &action.body else { continue };
         // The compiler already rejects a webhook's unknown keys, and the map here is its body.
         let unknown = given.keys().filter(|key| !keys.contains(&key.as_str()));
         for key in unknown.filter(|_| !kind.has_body_key()) {

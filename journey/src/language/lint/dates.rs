@@ -20,12 +20,14 @@ pub(crate) fn lint(
     let base = &compiled.base;
     let past = |date: Option<Time>| date.filter(|date| *date < now);
     let end_of = |wait: &Wait| past(wait.due(now, base, &scope).ok());
+
     for (written, rule) in definition.entry.iter().flatten().zip(&compiled.entry) {
         if let Some(date) = past(rule.until.as_ref().map(|until| until.time)) {
             let message = format!("{date} has passed, so nobody can enter through this rule");
             problems.warning(&written.place, message, "choose a later date for `until`");
         }
     }
+
     let mut deadlines = vec![(&definition.deadline, &compiled.deadlines)];
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         deadlines.push((&written.deadline, &stage.deadlines));
@@ -50,6 +52,7 @@ pub(crate) fn lint(
                 problems.warning(&written.place, format!("{date} has passed, so {effect}"), help);
             }
         }
+
         let reminders = written.remind.iter().flat_map(|several| &several.0);
         for (written, reminder) in reminders.zip(&stage.reminders) {
             if let Some(date) = past(reminder.schedule(base, &scope).ok().map(|s| s.expires)) {
@@ -58,6 +61,7 @@ pub(crate) fn lint(
             }
         }
     }
+
     for (written, compiled) in deadlines {
         for (written, deadline) in written.iter().flat_map(|several| &several.0).zip(compiled) {
             if let Some(date) = end_of(&deadline.after) {

@@ -24,6 +24,7 @@ pub(crate) fn lint(
         for link in broken(email) {
             problems.warning(&written.place, link.problem, link.remedy);
         }
+
         let Some(to) = &email.to else { continue };
         if email.options.internal.is_none()
             && let Some(doubt) = doubt(&to.source)
@@ -35,6 +36,7 @@ pub(crate) fn lint(
                  or `internal: false` if it goes to the customer",
             );
         }
+
         if email.options.required || email.options.internal.unwrap_or(to.is_plain()) {
             continue;
         }

@@ -15,6 +15,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     if !compiled.actions().any(|action| action.kind.goes_to(Destination::Relay)) {
         return;
     }
+
     let mut check = |place: &Location,
                      kinds: &[String],
                      tests: [&Option<Expression>; 2],
@@ -31,6 +32,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             );
         }
     };
+
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
         check(&written.place, &rule.on, [&rule.where_, &rule.when], &[]);
     }

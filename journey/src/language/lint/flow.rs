@@ -45,7 +45,8 @@ fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: 
         open.push(0);
     }
     let reached = reachable(compiled, open, |stage| next(stage).collect());
-    if let (Some(written), Some(goal)) = (&definition.goal, &compiled.goal)
+    if let Some(written) = &definition.goal
+        && let Some(goal) = &compiled.goal
         && !reached[goal.stage]
     {
         problems.warning(
@@ -124,7 +125,9 @@ fn quick(stage: &Stage) -> Vec<Quick> {
     for (transition, way) in stage.transitions.iter().enumerate() {
         let Some(to) = way.to else { continue };
         let holds = way.when.as_ref().and_then(|when| when.constant().cloned());
-        if let (Trigger::Condition, false) = (&way.trigger, holds == Some(Value::Bool(false))) {
+        if let Trigger::Condition = &way.trigger
+            && holds != Some(Value::Bool(false))
+        {
             ways.push(Quick {
                 transition: Some(transition),
                 to,
@@ -151,6 +154,7 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
             if !leads_to(&ways, way.to, number, false) {
                 continue;
             }
+
             let place = definition.stages[number]
                 .transitions
                 .as_ref()

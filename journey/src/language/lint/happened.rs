@@ -8,6 +8,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     if compiled.happened.is_empty() {
         return;
     }
+
     for (written, rule) in definition.entry.iter().flatten().zip(&compiled.entry) {
         let tests = [&rule.where_, &rule.when];
         own_signal(&rule.on, tests, &written.place, problems);
@@ -30,6 +31,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             }
         }
     }
+
     for kind in compiled.happened.difference(&compiled.listens) {
         let mut named = compiled.listens.iter();
         if let Some(named) = named.find(|named| named.eq_ignore_ascii_case(kind)) {

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     let mut lint = Names::of(compiled, problems);
     lint.rules(definition, compiled);
+
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         lint.waits(
             &written.place,
@@ -36,6 +37,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             lint.transition(written, way);
         }
     }
+
     for (written, action) in actions(definition, compiled) {
         lint.in_round = Place::parse(&action.place).recurring().is_some();
         for expression in templates(action).iter().flat_map(|template| template.expressions()) {
@@ -112,17 +114,21 @@ impl<'a> Names<'a> {
                 [(&written.where_, &rule.where_), (&written.when, &rule.when)],
             );
             for (written, test) in [(&written.where_, &rule.where_), (&written.when, &rule.when)] {
-                if let (Some(written), Some(test)) = (written, test) {
+                if let Some(written) = written
+                    && let Some(test) = test
+                {
                     self.before_the_start(test, &written.place, "an entry rule");
                 }
             }
         }
+
         for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
             self.both(
                 &written.place,
                 [(&written.where_, &rule.where_), (&written.when, &rule.when)],
             );
-            if let (true, Some(when)) = (rule.on.is_empty(), &rule.when)
+            if rule.on.is_empty()
+                && let Some(when) = &rule.when
                 && when.uses("now")
             {
                 self.problems.warning(
@@ -132,15 +138,21 @@ impl<'a> Names<'a> {
                 );
             }
         }
-        if let (Some(written), Some(key)) = (&definition.instance_key, &compiled.instance_key) {
+
+        if let Some(written) = &definition.instance_key
+            && let Some(key) = &compiled.instance_key
+        {
             self.expression(key, &written.place);
             self.before_the_start(key, &written.place, "the instance key");
         }
-        if let (Some(written), Some(owner)) = (&definition.owner, compiled.owner()) {
+        if let Some(written) = &definition.owner
+            && let Some(owner) = compiled.owner()
+        {
             for expression in owner.expressions() {
                 self.expression(expression, &written.place);
             }
         }
+
         let variables = definition.variables.iter().flat_map(|pairs| &pairs.0);
         for ((name, written), variable) in variables.zip(&compiled.variables) {
             match (&written.from, &variable.from) {
@@ -164,7 +176,9 @@ impl<'a> Names<'a> {
     }
 
     fn round_condition(&mut self, written: Option<&Condition>, when: Option<&Expression>) {
-        if let (Some(written), Some(when)) = (written, when) {
+        if let Some(written) = written
+            && let Some(when) = when
+        {
             self.in_round = true;
             self.expression(when, &written.place);
             self.in_round = false;
@@ -181,9 +195,12 @@ impl<'a> Names<'a> {
         for ((_, written), (_, value)) in kept.zip(&way.keep) {
             self.expression(value, &written.place);
         }
+
         let steps = written.all.iter().chain(&written.sequence).flatten();
         for (step, filter) in steps.zip(way.trigger.filters()) {
-            if let (definition::Shorthand::Full(step), Some(filter)) = (step, filter) {
+            if let definition::Shorthand::Full(step) = step
+                && let Some(filter) = filter
+            {
                 let place = step.where_.as_ref().map_or(&step.place, |w| &w.place);
                 self.expression(filter, place);
             }
@@ -191,6 +208,7 @@ impl<'a> Names<'a> {
         if let Some(zone) = way.date_zone() {
             self.expression(zone, &written.place);
         }
+
         match &way.trigger {
             Trigger::At(at) => {
                 self.expression(at, written.at.as_ref().map_or(&written.place, |at| &at.place))
@@ -250,12 +268,14 @@ impl<'a> Names<'a> {
             };
             self.problems.warning(place, format!("nothing provides `{name}`"), help);
         }
+
         for path in expression.builtins() {
             self.builtin(path, place);
         }
         for path in expression.mentions() {
             self.fact(path, place);
         }
+
         for (dividend, divisor) in expression.truncating_divisions(&self.fractional) {
             self.problems.warning(
                 place,
@@ -269,6 +289,7 @@ impl<'a> Names<'a> {
         let [root, field, rest @ ..] = path.0.as_slice() else {
             return;
         };
+
         match root.as_str() {
             "vars" => match self.variables.get(field.as_str()) {
                 Some(true) => {}

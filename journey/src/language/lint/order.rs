@@ -72,6 +72,7 @@ fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<Stri
     {
         return Some("its condition is never true".to_owned());
     }
+
     let tests = Tests(way.where_.as_ref(), way.when.as_ref());
     let before = &stage.transitions[..number];
     match &way.trigger {

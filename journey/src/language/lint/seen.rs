@@ -34,6 +34,7 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
     if !has_signals && seen.customer.paths.is_empty() {
         return;
     }
+
     let lint = Lint::new(uses, compiled, seen);
     let types = uses
         .types
@@ -46,6 +47,7 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
         .iter()
         .filter(|(path, _)| has_signals || path.0.first().is_some_and(|root| root == "customer"))
         .map(|(path, place)| (lint.path(path, place), place));
+
     let mut reported = BTreeSet::new();
     for (finding, place) in types.chain(paths) {
         let Some(Finding { message, similar }) = finding else {
@@ -55,6 +57,7 @@ pub(crate) fn lint(uses: &Uses, compiled: &Compiled, seen: &Seen, problems: &mut
             problems.warning(place, message, help(similar));
         }
     }
+
     for (path, place) in &uses.numbers {
         if lint.is_text(path, place) {
             let message = format!("`{path}` is compared with a number, but it arrives as text");
@@ -126,11 +129,8 @@ impl<'a> Lint<'a> {
         let mut own_types = BTreeSet::new();
         let mut own_attributes = BTreeSet::new();
         for action in compiled.actions() {
-            let (Destination::Journeys, Body::Map(body)) =
-                (action.kind.destination(), &action.body)
-            else {
-                continue;
-            };
+            let Destination::Journeys = action.kind.destination() else { continue };
+            let Body::Map(body) = &action.body else { continue };
             own_types.extend(match body.get("type") {
                 Some(Body::Text(template)) => Some(template.source.as_str()),
                 Some(Body::Plain(Value::String(kind))) => Some(kind.as_str()),

@@ -10,7 +10,8 @@ use crate::language::expr::Expression;
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     let mut lint = Signals { problems };
     for (written, rule) in definition.exit.iter().flatten().zip(&compiled.exit) {
-        if let (true, Some(when)) = (rule.on.is_empty(), &rule.when)
+        if rule.on.is_empty()
+            && let Some(when) = &rule.when
             && when.uses("signal")
         {
             lint.problems.warning(
@@ -20,6 +21,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             );
         }
     }
+
     for (written, action) in definition.on_move.iter().flatten().zip(&compiled.on_move) {
         let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
         if expressions.any(|e| e.never_known_without("signal")) {
@@ -30,6 +32,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             );
         }
     }
+
     lint.escalations(definition.deadline.as_ref(), &compiled.deadlines);
     for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
         lint.escalations(written.deadline.as_ref(), &stage.deadlines);
@@ -74,7 +77,9 @@ impl Signals<'_> {
         when: Option<&Expression>,
         what: &str,
     ) {
-        if let (Some(written), Some(when)) = (written, when) {
+        if let Some(written) = written
+            && let Some(when) = when
+        {
             self.asks(
                 when,
                 &written.place,
@@ -95,6 +100,7 @@ impl Signals<'_> {
             Trigger::Condition => "no signal triggers this transition, so there is no `signal`",
             Trigger::ByHand => "this transition is manual only, so there is no `signal`",
         };
+
         if let Some(when) = &way.when {
             let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
             self.asks(
@@ -105,6 +111,7 @@ impl Signals<'_> {
                 &format!("{why}, but the condition uses it"),
             );
         }
+
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);
         for ((name, written), (_, value)) in kept.zip(&way.keep) {
             self.asks(
@@ -123,9 +130,11 @@ impl Signals<'_> {
     /// tested only when the signal arrives. If it reads a fact or result that arrives later, the
     /// signal is lost unless another transition takes it.
     fn moment(&mut self, written: &definition::Transition, way: &Transition, stage: &Stage) {
-        let (Trigger::Any(kinds), Some(when), Some(_)) = (&way.trigger, &way.when, way.to) else {
+        let Trigger::Any(kinds) = &way.trigger else { return };
+        let Some(when) = &way.when else { return };
+        if way.to.is_none() {
             return;
-        };
+        }
         let takes_all = |other: &Transition| {
             let free = other.when.is_none() && other.where_.is_none();
             free && matches!(&other.trigger, Trigger::Any(all) if kinds.iter().all(|k| all.contains(k)))
@@ -170,6 +179,7 @@ impl Signals<'_> {
                 "use `after`, `at` or a deadline",
             );
         }
+
         const WHY: &str = "the condition may become true after the pattern's last signal; `signal` is then the one that \
                            made it true, if any";
         let kept = written.keep.iter().flat_map(|pairs| &pairs.0);

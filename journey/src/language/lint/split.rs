@@ -6,9 +6,8 @@ use crate::language::definition::{self, Problems};
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
-        let (Some(written), Some(split)) = (&written.split, &stage.split) else {
-            continue;
-        };
+        let Some(written) = &written.split else { continue };
+        let Some(split) = &stage.split else { continue };
         if reachable(compiled, targets(stage), targets)[number] {
             problems.error_with_help(
                 &written.place,
@@ -16,12 +15,14 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 "lead its groups to stages that wait for a signal or a timer",
             );
         }
+
         let Some(goal) = &compiled.goal else { continue };
         let mut groups = written.groups.iter().zip(&split.groups);
         let is_baseline = |place: &str| split.baseline().is_some_and(|b| b.place == place);
         let Some((written, baseline)) = groups.find(|(_, group)| is_baseline(&group.place)) else {
             continue;
         };
+
         let mut from = vec![baseline.to];
         if compiled.stages[baseline.to].end.is_none() {
             from.extend(compiled.deadlines.iter().filter_map(|d| d.to));

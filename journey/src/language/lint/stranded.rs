@@ -14,6 +14,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         if is_left_in_time(stage) {
             continue;
         }
+
         let ways = written.transitions.iter().flatten().zip(&stage.transitions);
         for (written, way) in ways.filter(|(_, way)| way.to.is_some()) {
             let is_unhandled = |kind: &&String| !leads_out(compiled, stage, kind);

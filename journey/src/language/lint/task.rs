@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     shared_names(definition, compiled, problems);
+
     // The possible outcomes for each `await` name; `None` if an action with that name can have any
     // result.
     let mut results: BTreeMap<&str, Option<Vec<&Value>>> = BTreeMap::new();
@@ -25,6 +26,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             _ => *known = None,
         }
     }
+
     let transitions =
         definition.stages.iter().zip(&compiled.stages).flat_map(|(written, stage)| {
             written
@@ -40,10 +42,10 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         .flatten()
         .map(|exit| &exit.when)
         .zip(compiled.exit.iter().map(|exit| &exit.when));
+
     for (written, when) in transitions.chain(exits) {
-        let (Some(written), Some(when)) = (written, when) else {
-            continue;
-        };
+        let Some(written) = written else { continue };
+        let Some(when) = when else { continue };
         for (name, outcomes) in &results {
             let Some(outcomes) = outcomes else { continue };
             for tested in when.compared_with(&format!("action.{name}.result")) {
@@ -67,9 +69,8 @@ fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems:
     let mut first: BTreeMap<(&str, &str), Vec<Part<'_>>> = BTreeMap::new();
     for (written, action) in super::actions(definition, compiled) {
         let Place { stage, part, .. } = Place::parse(&action.place);
-        let (Some(name), Some(stage)) = (&action.awaited, stage) else {
-            continue;
-        };
+        let Some(name) = &action.awaited else { continue };
+        let Some(stage) = stage else { continue };
         // Different transitions are alternatives, so their actions do not compete.
         let is_alternative = |other: &Part<'_>| {
             *other != part && matches!((other, part), (Part::Transition(_), Part::Transition(_)))
@@ -88,9 +89,10 @@ fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems:
 
 /// A task's `outcomes`, if they are all literals.
 fn outcomes(action: &Action) -> Option<Vec<&Value>> {
-    let (true, Body::Map(keys)) = (action.kind.goes_to(Destination::Person), &action.body) else {
+    if !action.kind.goes_to(Destination::Person) {
         return None;
-    };
+    }
+    let Body::Map(keys) = &action.body else { return None };
     let Some(Body::List(list)) = keys.get(OUTCOMES) else {
         return None;
     };

@@ -105,6 +105,7 @@ fn unreachable_stages_and_dead_ends_are_reported() {
             &["3:stages[0].transitions[0] a loop that may never wait"],
         ),
     ];
+
     for (text, expected) in &cases {
         expect(&[(text, expected)]);
     }
@@ -139,9 +140,11 @@ fn preempted_rules_are_reported() {
         ),
         ("{ to: y, on: c.d }, { to: y, on: e.f, when: false }", vec![never]),
     ];
+
     for (ways, expected) in &cases {
         expect(&[(&with(ways), expected)]);
     }
+
     expect(&[
         (
             "entry: [{ on: a.b }, { on: a.b, where: signal.data.x == 1 }]\nstages: [{ stage: x, end: done }]",
@@ -242,6 +245,7 @@ fn names_that_nothing_provides() {
             vec!["6:stages[0].transitions[0].do[0] nothing provides `vars.nothing`"],
         ),
     ];
+
     for (head, way, expected) in &cases {
         expect(&[(&with(head, way), expected)]);
     }
@@ -254,6 +258,7 @@ fn reading_an_unavailable_signal_is_reported() {
     };
     let way = |way: &str| with("title: t", &format!("transitions: [{{ to: y, {way} }}]"));
     let out = "transitions: [{ to: y, on: c.d }]";
+
     let cases: Vec<(String, &[&str])> = vec![
         (
             way("when: signal.data.x == 1"),
@@ -336,6 +341,7 @@ fn reading_an_unavailable_signal_is_reported() {
             &["3:exit[0] this exit rule has no `on`"],
         ),
     ];
+
     for (text, expected) in &cases {
         expect(&[(text, expected)]);
     }

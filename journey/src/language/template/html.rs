@@ -83,10 +83,12 @@ impl<'a> Tag<'a> {
             html[from..].find(stop).map_or(html.len(), |n| from + n)
         };
         let is_space = |c: char| c.is_ascii_whitespace();
+
         let closing = html.starts_with("</");
         let name_start = 1 + usize::from(closing);
         let mut at = until(name_start, &|c| is_space(c) || c == '/' || c == '>');
         let name = html[name_start..at].to_ascii_lowercase();
+
         let mut attributes = Vec::new();
         loop {
             let start = until(at, &|c| !is_space(c) && c != '/');
@@ -98,6 +100,7 @@ impl<'a> Tag<'a> {
                     attributes,
                 };
             };
+
             let name_end = until(start + first.len_utf8(), &|c| is_space(c) || "/>=".contains(c));
             let mut value = "";
             at = name_end;
@@ -108,12 +111,14 @@ impl<'a> Tag<'a> {
                 if let Some(quote) = quote {
                     let length = html[from + 1..].find(quote);
                     let end = length.map_or(html.len(), |n| from + 1 + n);
-                    (value, at) = (&html[from + 1..end], html.len().min(end + 1));
+                    value = &html[from + 1..end];
+                    at = html.len().min(end + 1);
                 } else {
                     at = until(from, &|c| is_space(c) || c == '>');
                     value = &html[from..at];
                 }
             }
+
             attributes.push(Attribute {
                 name: html[start..name_end].to_ascii_lowercase(),
                 value,

@@ -119,6 +119,7 @@ impl Marked {
                 filled.html.push_str(source);
                 continue;
             }
+
             let piece = match &token {
                 Token::Text(text) => self.fill_text(&text.replace('<', "&lt;"), |value| {
                     let value = value.in_html().replace("\r\n", "\n");
@@ -234,6 +235,7 @@ impl Marked {
         let name = attribute.name.as_str();
         let marked = attribute.value.replace('"', "&quot;");
         let image = IMAGE_ATTRIBUTES.contains(&name);
+
         let value = if image || LINK_ATTRIBUTES.contains(&name) {
             let (url, chosen) = self.url(&marked, escape_html)?;
             if !url::is_allowed(&url, chosen, image) {

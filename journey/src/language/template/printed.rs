@@ -76,6 +76,7 @@ impl Printed {
             }
             in_parameter = ends_in_parameter(part, in_parameter);
         }
+
         let text: String = parts.iter().map(Fragment::text).collect();
         let link = (link != text).then_some(link);
         let parts = link.as_ref().map(|_| leaves(parts));

@@ -69,6 +69,7 @@ impl Template {
         if syntax == Syntax::Placeholders {
             return Ok(template(Content::Pieces(pieces(source)?), false, None));
         }
+
         let as_liquid = |only_placeholders| match liquid::parse(source, slots, only_placeholders) {
             Ok(program) => Ok(Content::Liquid(Box::new(program))),
             Err(mistake) => Err(placed(source, mistake)),
@@ -76,6 +77,7 @@ impl Template {
         let Some(Ok(pieces)) = (!has_tags(source)).then(|| pieces(source)) else {
             return Ok(template(as_liquid(false)?, true, None));
         };
+
         // Earlier releases accepted this template, so it must stay valid at every feature level. A
         // foreign merge tag is therefore recorded for the caller instead of failing the parse.
         let merge_tag = spans(source).find_map(|span| {
@@ -88,6 +90,7 @@ impl Template {
             let (at, why) = foreign::find(span.text).or_else(quoted)?;
             Some(Box::new(placed(source, (span.at + at, why))))
         });
+
         let has_liquid_path = |piece: &Piece| matches!(piece, Piece::Value(value) if value.expressions().any(liquid::is_liquid_path));
         let content = match pieces.iter().any(has_liquid_path).then(|| as_liquid(true)) {
             Some(Ok(program)) => program,

@@ -49,6 +49,7 @@ pub(super) fn encode(before: &str, value: &str, after: &str) -> String {
     if before.trim().is_empty() {
         return normalize(value);
     }
+
     let component = || escape(value, "");
     let Some((scheme, rest)) = split_scheme(before).filter(|(_, rest)| !rest.contains(['?', '#']))
     else {
@@ -62,6 +63,7 @@ pub(super) fn encode(before: &str, value: &str, after: &str) -> String {
             _ => component(),
         };
     };
+
     let follows_word = rest.ends_with(char::is_alphanumeric);
     // The value supplies a whole path or query, as in `https://example.org{{ path }}`.
     if follows_word && value.starts_with(['/', '?', '#']) {

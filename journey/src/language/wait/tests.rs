@@ -27,6 +27,7 @@ fn due(kind: WaitKind, from: &str) -> String {
         waiting: vec![],
         activity: Default::default(),
     };
+
     let from = Time::parse(from).unwrap();
     let scope = Scope { signal: None, customer: &customer, execution: None, now: from };
     let wait = Wait { source: String::new(), kind, local: Local::default() };
@@ -62,6 +63,7 @@ fn spans_are_read() {
         ("999999999999w", Err("longer than a thousand years")),
         ("99999999999999999999s", Err("longer than a thousand years")),
     ];
+
     for (text, expected) in cases {
         match (exact(text), expected) {
             (Ok(span), Ok(seconds)) => assert_eq!(span, Span::from_seconds(*seconds), "{text}"),
@@ -114,6 +116,7 @@ fn fields_dates_and_business_hours() {
             zone: amsterdam(),
         },
     };
+
     let cases = [
         (field("customer.birthday", "-3d", None), "2026-01-01T00:00:00Z", "2026-04-27T22:00:00Z"),
         (
@@ -168,6 +171,7 @@ fn fields_dates_and_business_hours() {
         (hours(16, &[]), "2026-11-16T05:00:00Z", "2026-11-17T16:00:00Z"),
         (WaitKind::Point(Time(0)), "2026-11-16T05:00:00Z", "1970-01-01T00:00:00Z"),
     ];
+
     for (kind, from, expected) in cases {
         let name = format!("{kind:?} from {from}");
         assert_eq!(due(kind, from), expected, "{name}");

@@ -15,6 +15,7 @@ pub fn exact(text: &str) -> Result<Span, String> {
             crate::problem::short(text)
         )
     };
+
     let (sign, mut rest) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text),
@@ -26,6 +27,7 @@ pub fn exact(text: &str) -> Result<Span, String> {
         if digits == 0 {
             return Err(refuse("a number is missing"));
         }
+
         let unit = match rest[digits..].chars().next() {
             Some('s') => 1,
             Some('m') => 60,
@@ -39,6 +41,7 @@ pub fn exact(text: &str) -> Result<Span, String> {
             return Err(refuse("units go from large to small, each once"));
         }
         last = unit;
+
         total = rest[..digits]
             .parse::<i64>()
             .ok()
@@ -60,6 +63,7 @@ pub fn length(text: &str) -> Result<Span, String> {
     if let Ok(span) = exact(text) {
         return Ok(span);
     }
+
     let refuse = |why: &str| {
         format!(
             "`{}` is not a valid duration: {why}; expected numbers with w, d, h, m, s or ms, like `90s`, `1.5h`, `100ms`, `1d12h`",
@@ -74,6 +78,7 @@ pub fn length(text: &str) -> Result<Span, String> {
     if rest.is_empty() {
         return Err(refuse("a number is missing"));
     }
+
     while !rest.is_empty() {
         let number = rest
             .find(|c: char| !c.is_ascii_digit() && c != '.')
@@ -92,6 +97,7 @@ pub fn length(text: &str) -> Result<Span, String> {
             "w" => 604_800_000_000_000,
             _ => return Err(refuse("the unit is unknown")),
         };
+
         let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
         if whole.is_empty() && decimals.is_empty() {
             return Err(refuse("a number is missing"));
@@ -100,6 +106,7 @@ pub fn length(text: &str) -> Result<Span, String> {
         if decimals.contains('.') {
             return Err(refuse("a number has two decimal points"));
         }
+
         let too_long = || refuse("it is longer than a thousand years");
         let too_fine = || refuse("it is finer than a microsecond");
         let read = |digits: &str| match digits {
@@ -117,6 +124,7 @@ pub fn length(text: &str) -> Result<Span, String> {
         if part % scale != 0 {
             return Err(too_fine());
         }
+
         nanoseconds = nanoseconds
             .checked_add(whole)
             .and_then(|n| n.checked_add(part / scale))
@@ -124,6 +132,7 @@ pub fn length(text: &str) -> Result<Span, String> {
             .ok_or_else(too_long)?;
         rest = after;
     }
+
     if nanoseconds % 1_000 != 0 {
         return Err(refuse("it is finer than a microsecond"));
     }
@@ -164,6 +173,7 @@ mod tests {
             ("9999999999999999.5h", Err("longer than a thousand years")),
             ("99999999999999999999999999999999999999999ms", Err("longer than a thousand years")),
         ];
+
         for (text, expected) in cases {
             match (length(text), expected) {
                 (Ok(span), Ok(microseconds)) => assert_eq!(span.0, *microseconds, "{text}"),

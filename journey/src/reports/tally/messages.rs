@@ -132,14 +132,13 @@ impl Engagement {
             broadcast::OPTED_OUT => (kind, false),
             _ => return None,
         };
+
         // The signal's ID starts with the email's idempotency key.
         let (email, _) = signal.id.split_once(&format!(".{suffix}"))?;
         let field = |name: &str| signal.data.get(name);
-        let (Value::String(journey), Value::Int(version), Value::String(place)) =
-            (field("journey")?, field("version")?, field("place")?)
-        else {
-            return None;
-        };
+        let Value::String(journey) = field("journey")? else { return None };
+        let Value::Int(version) = field("version")? else { return None };
+        let Value::String(place) = field("place")? else { return None };
         let is_complaint = matches!(field("complaint"), Some(Value::Bool(true)));
         if !is_open && broadcast::of_journey(journey).is_none() {
             return None;
@@ -149,6 +148,7 @@ impl Engagement {
         if !action_at(&compiled, place)?.kind.goes_to(Destination::Relay) {
             return None;
         }
+
         let mut change = Activity::default();
         let mut is_first = |what: &str| {
             let hash = xxh3_64(format!("{email} {what}").as_bytes());
@@ -188,23 +188,25 @@ impl<D: Distribution> Tally<D> {
         let mut standing = before.map(Standing::of);
         for event in events {
             standing = Standing::after(standing, event);
-            if let (EventKind::Unrendered { action, .. }, Some(standing)) = (&event.what, standing)
+            if let EventKind::Unrendered { action, .. } = &event.what
+                && let Some(standing) = standing
                 && action.kind.can_be_message()
             {
                 let journey = self.of(workspace, standing.journey, standing.version);
                 let counts = journey.messages.entry(action.place.clone());
                 counts.or_default().failed += 1;
             }
+
             let (EventKind::Settled { action: number, .. }
             | EventKind::Retried { action: number, .. }) = &event.what
             else {
                 continue;
             };
-            let action = action_numbered(*number, before, events);
-            let action = action.filter(|action| action.kind.can_be_message());
-            let (Some(action), Some(standing)) = (action, standing) else {
-                continue;
-            };
+            let action = action_numbered(*number, before, events)
+                .filter(|action| action.kind.can_be_message());
+            let Some(action) = action else { continue };
+            let Some(standing) = standing else { continue };
+
             // After a migration, the action's place still refers to the version that created it.
             let version = before
                 .filter(|execution| *number < execution.next)

@@ -39,8 +39,9 @@ impl Simulation<'_> {
     /// # Errors
     /// They cannot be linked, or belong to different people.
     pub fn link(&mut self, identifiers: &[Identifier]) -> Result<(), String> {
-        let route = self.settings()?.route(identifiers)?;
-        let route = route
+        let route = self
+            .settings()?
+            .route(identifiers)?
             .filter(|route| route.identifiers.len() > 1)
             .ok_or("expected two linked identifiers with different names")?;
         self.reach(None);
@@ -157,6 +158,7 @@ impl Simulation<'_> {
             let Some(settings) = self.identity().filter(|_| other != key) else {
                 continue;
             };
+
             let ours = self.record(&key);
             let theirs = self.record(&other);
             if let Some(reason) = settings.conflict(&ours, &theirs, &route.identifiers, connecting)
@@ -195,6 +197,7 @@ impl Simulation<'_> {
         let [mut theirs, mut merged] =
             [from, into].map(|key| self.with_activity(&self.record(key)));
         let at = self.now();
+
         let record = self.record_mut(from);
         // As on a server, the surviving customer inherits the first and last time of every signal
         // type.
@@ -239,6 +242,7 @@ impl Simulation<'_> {
             target,
             positions: &positions,
         };
+
         let moment = merge.moment();
         let adoption = adopt(&self.journeys, &mut merged, &theirs, &moving, &merge);
         (self.audiences()).merge(&mut merged, &theirs, merge.is_quiet(occurred), at);
@@ -249,10 +253,12 @@ impl Simulation<'_> {
         for state in &adoption.executions {
             self.store(state);
         }
+
         let all = self.unsettled(into);
         for (state, events) in settle(&self.journeys, &merged, all, &adoption, moment) {
             changes.add_events(state, events);
         }
+
         let input = signal.map_or(Input::Customer, Input::Signal);
         self.commit(*changes, &input, None);
         self.settle(into);

@@ -162,10 +162,9 @@ impl Simulation<'_> {
 
     fn deliver_to(&mut self, customer: &Identifier) {
         for _ in 0..FIRED_AT_ONCE {
-            let (Some(delivery), Some(outbox)) = (self.next_delivery(customer), &mut self.outbox)
-            else {
-                return;
-            };
+            let Some(delivery) = self.next_delivery(customer) else { return };
+            let Some(outbox) = &mut self.outbox else { return };
+
             let (key, number, result) = match delivery {
                 Delivery::Defer(key, number, next, result) => {
                     outbox.checks.insert((next, customer.clone()));
@@ -192,6 +191,7 @@ impl Simulation<'_> {
             };
             self.attempted(&key, number, result);
         }
+
         let trouble = format!("the customer {customer} gets messages without end");
         self.troubles.push(trouble);
         self.outbox = None;
@@ -216,6 +216,7 @@ impl Simulation<'_> {
                 if outbox.unanswered.contains(&id) {
                     continue;
                 }
+
                 let Screened { audience, standing, readdressed } = screen.of(owed);
                 let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
                 let is_email = owed.action.kind.goes_to(Destination::Relay);
@@ -237,6 +238,7 @@ impl Simulation<'_> {
                             outbox.judge(&record.customer, name, position, now)
                         }),
                 };
+
                 let defer =
                     |next, result| Delivery::Defer(Key::of(execution), owed.number, next, result);
                 let withdrawn = match verdict {

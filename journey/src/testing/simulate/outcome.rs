@@ -32,7 +32,8 @@ impl Key {
     pub fn at_start(state: &Execution) -> Key {
         let mut key = Key::of(state);
         if let Some(origin) = &state.origin {
-            (key.customer, key.run) = (origin.key.clone(), origin.run);
+            key.customer = origin.key.clone();
+            key.run = origin.run;
         }
         key
     }

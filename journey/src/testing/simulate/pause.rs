@@ -17,7 +17,8 @@ impl Simulation<'_> {
     /// `discard_entries` is set.
     pub fn activate(&mut self, journey: &str, discard_entries: bool) {
         let pause = self.journeys.pauses.entry(journey.to_owned()).or_default();
-        (pause.entries_wait, pause.position) = (false, pause.position + 1);
+        pause.entries_wait = false;
+        pause.position += 1;
         if discard_entries {
             pause.discarded = pause.position;
         }

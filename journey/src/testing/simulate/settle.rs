@@ -30,6 +30,7 @@ impl Simulation<'_> {
         let record = self.record_mut(&customer);
         record.customer = changes.customer;
         Changes::update(&mut record.unsettled, &changes.executions);
+
         for part in changes.parts.into_iter().filter(|p| !p.events.is_empty()) {
             let Some(after) = changes
                 .executions
@@ -57,11 +58,13 @@ impl Simulation<'_> {
                     });
                 }
             }
+
             if let Some(timelines) = &mut self.timelines {
                 let timeline = timelines.entry(Key::at_start(after)).or_default();
                 timeline.push((cause.cloned(), part.events));
             }
         }
+
         self.schedule(&customer);
         self.check_messages(&customer);
     }
@@ -110,6 +113,7 @@ impl Simulation<'_> {
             let Some(result) = self.result_of(recorded) else {
                 continue;
             };
+
             if let AttemptResult::Failed { error } = &result {
                 let failures = failures.entry(recorded.execution.clone()).or_default();
                 *failures += 1;
@@ -123,6 +127,7 @@ impl Simulation<'_> {
                     continue;
                 }
             }
+
             let customer = recorded.execution.customer.clone();
             let input = Input::ActionResult {
                 execution: &recorded.execution.slot(),
@@ -140,8 +145,8 @@ impl Simulation<'_> {
     fn result_of(&self, recorded: &Recorded) -> Option<AttemptResult> {
         let key = &recorded.execution;
         if let Some(check) = &self.check
-            && let (Some(customer), Some(state)) =
-                (self.customer(&key.customer), self.execution(key))
+            && let Some(customer) = self.customer(&key.customer)
+            && let Some(state) = self.execution(key)
             && let Err(error) = check(recorded, customer, state)
         {
             return Some(AttemptResult::Failed { error });

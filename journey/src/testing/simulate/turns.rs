@@ -42,11 +42,10 @@ impl Simulation<'_> {
     pub(super) fn turn(
         &mut self,
         key: &Identifier,
-        input: Input<'_>,
+        mut input: Input<'_>,
         mut moment: Moment,
     ) -> Result<SignalOutcome, Refusal> {
         moment.level = self.level;
-        let mut input = input;
         let mut notice = None;
         let mut touched = Vec::new();
         let outcome = match self.prepare(key, input, moment) {
@@ -59,6 +58,7 @@ impl Simulation<'_> {
                 let waited = turn.waited().cloned();
                 let asked =
                     waited.as_ref().map_or(input, |signal| Input::Signal(Delivery::of(signal)));
+
                 self.assign_chosen(&mut turn.changes.customer);
                 while let Some(question) = turn.next_question() {
                     touched.extend(question.touched.then(|| question.execution.clone()));
@@ -67,6 +67,7 @@ impl Simulation<'_> {
                 turn.finish(&self.workspace, &self.journeys, input)
             }
         };
+
         let duplicate = matches!(outcome, Outcome::Duplicate);
         let mut parts = Vec::new();
         match outcome {
@@ -81,6 +82,7 @@ impl Simulation<'_> {
             Outcome::Skipped(why) => return Err(Refusal::new(why)),
             Outcome::Unchanged | Outcome::Unrecorded(_) | Outcome::Duplicate => {}
         }
+
         self.notices.extend(notice.map(|signal| Notice {
             customer: key.clone(),
             at: moment.at,
@@ -110,6 +112,7 @@ impl Simulation<'_> {
                 activity: activity.as_ref(),
                 fetched: &fetched,
             };
+
             match turn::prepare(&context, input) {
                 Ok(prepared) => return prepared,
                 Err(Need::Activity) => activity = record.map(|r| self.summary(&r.customer)),
@@ -151,10 +154,12 @@ impl Simulation<'_> {
         if self.journeys.pause(&key.journey).entries_wait {
             moment.gate = Gate::Held;
         }
+
         let customer = turn.customer().clone();
         let record = self.customers.get(&customer.key);
-        let state = record.and_then(|record| record.executions.get(&key));
-        let state = state.filter(|state| state.is_unsettled() || !question.touched);
+        let state = record
+            .and_then(|record| record.executions.get(&key))
+            .filter(|state| state.is_unsettled() || !question.touched);
         let version =
             start.as_ref().map(|start| start.version).or(state.map(|state| state.version));
         // There is no version if `state` was filtered out above: an execution that has ended with
@@ -162,6 +167,7 @@ impl Simulation<'_> {
         let Some(compiled) = version.and_then(|v| self.version(&key.journey, v)) else {
             return Ok(());
         };
+
         let target = input
             .migration()
             .zip(state)

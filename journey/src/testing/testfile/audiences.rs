@@ -47,6 +47,7 @@ pub(super) fn collect<'a>(
         .into_iter()
         .map(|audience| (audience.name.clone(), Arc::clone(audience)))
         .collect();
+
     let mut listed = BTreeSet::new();
     for written in &file.audiences {
         let (line, column) = written.position();
@@ -59,6 +60,7 @@ pub(super) fn collect<'a>(
         }
         found.insert(audience.name.clone(), Arc::new(audience));
     }
+
     if let Some(name) = needed.iter().find(|name| !found.contains_key(**name)) {
         let fix = match supply {
             Supply::Files(..) => "list its file under `audiences`, or pass it with --audience FILE",

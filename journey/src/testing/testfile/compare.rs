@@ -23,12 +23,14 @@ impl TestRun<'_> {
             let incidents = did.incidents.iter().map(|text| unexpected(text));
             return Ok(refused.chain(incidents).collect());
         };
+
         let mut wrong = Vec::new();
         let mut differs = |what: &str, expected: &str, found: &str| {
             if expected != found {
                 wrong.push(format!("{what}: expected `{expected}`, found `{found}`"));
             }
         };
+
         let state = self.execution(step, &did.concerned)?;
         if let Some(receipt) = &expect.receipt {
             differs("receipt", receipt, did.receipt.as_deref().unwrap_or("no signal"));
@@ -53,6 +55,7 @@ impl TestRun<'_> {
                 state.and_then(next_due).map_or_else(|| "no timer".to_owned(), |t| t.to_string());
             differs("due", &expected.to_string(), &found);
         }
+
         if let Some(credited) = &expect.credited {
             let mut expected = credited.clone();
             expected.sort();
@@ -64,6 +67,7 @@ impl TestRun<'_> {
         }
         wrong.extend(self.values(expect, state)?);
         wrong.extend(self.goal(expect, state)?);
+
         wrong.extend(incidents(expect, did, state));
         match (&expect.refused, &did.refused) {
             (Some(part), Some(text)) if text.contains(part.as_str()) => {}
@@ -75,6 +79,7 @@ impl TestRun<'_> {
             (None, Some(text)) => wrong.push(format!("refused: {text}")),
             (None, None) => {}
         }
+
         if let Some(actions) = &expect.actions {
             wrong.extend(self.actions(actions, from));
         }

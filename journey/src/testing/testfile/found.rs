@@ -24,6 +24,7 @@ impl TestRun<'_> {
         let mut found = Fields::new();
         let expected = step.expect.as_ref();
         let state = self.execution(step, &did.concerned)?;
+
         if let Some(instance) = expected.and_then(|e| e.instance.clone()) {
             found.push(("instance", instance.into()));
         }
@@ -42,6 +43,7 @@ impl TestRun<'_> {
                 found.push(("outcome", outcome.clone().into()));
             }
         }
+
         let made: Vec<Json> =
             self.simulation.actions()[from..].iter().map(|m| m.action.kind.word().into()).collect();
         found.push(("actions", made.into()));
@@ -53,6 +55,7 @@ impl TestRun<'_> {
         if let Some(due) = state.and_then(next_due) {
             found.push(("due", self.due(due).into()));
         }
+
         if let Some(state) = state {
             let (vars, facts, kept) = named(state, entries, expected);
             let facts = facts.map(|(path, f)| (path, &f.value));
@@ -64,6 +67,7 @@ impl TestRun<'_> {
                 }
             }
         }
+
         let key = state.map(Key::of);
         let reached = entries.iter().flat_map(|e| &e.parts).any(|(k, events)| {
             let mut events = events.iter();
@@ -82,6 +86,7 @@ impl TestRun<'_> {
         if expected.is_some_and(|e| e.credited.is_some()) {
             found.push(("credited", self.credited(did).into()));
         }
+
         if !self.setting.audiences.is_empty() {
             found.push(("audiences", self.memberships(step)?.into()));
         }

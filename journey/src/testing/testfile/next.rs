@@ -86,6 +86,7 @@ impl Signals {
         let (internal, sendable): (Vec<_>, _) =
             std::mem::take(&mut self.0).into_iter().partition(|signal| is_internal(&signal.kind));
         self.0 = sendable;
+
         for NextSignal { kind, .. } in internal {
             let mut dates = entry.iter().filter_map(|rule| rule.date.as_ref());
             if let Some(date) = dates.find(|date| date.signal_type == kind) {
@@ -94,6 +95,7 @@ impl Signals {
                     put(attributes, &[field], Value::String(String::new()));
                 }
             }
+
             let named =
                 notice_of(&kind).and_then(|(name, joins)| Some((audiences.get(name)?, joins)));
             let Some((Saved { audience, .. }, joins)) = named else {
@@ -102,6 +104,7 @@ impl Signals {
             for kind in audience.signal_types() {
                 self.named(kind);
             }
+
             // Suggest a profile update even if the audience reads no attributes. A condition such
             // as `!happened(web.login, 30d)` can only become true for a customer who has a record.
             let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
@@ -175,6 +178,7 @@ impl TestRun<'_> {
             let due = customer.and_then(|customer| customer.audiences.due());
             next.due = next.due.into_iter().chain(due).min();
         }
+
         let mut signals = Signals::default();
         if let Some(state) = active {
             self.ways(state, &mut signals, &mut next);
@@ -186,6 +190,7 @@ impl TestRun<'_> {
             let made = self.simulation.actions().iter();
             next.results = made.filter(awaited).cloned().collect();
         }
+
         let enters = match self.compiled.reentry {
             Reentry::Never => state.is_none(),
             Reentry::AfterExit { .. } => active.is_none(),
@@ -198,6 +203,7 @@ impl TestRun<'_> {
                 }
             }
         }
+
         signals.replace_internal(self.simulation.audiences(), &self.compiled.entry);
         next.signals = signals.0;
         // A test cannot send a notice or a date signal.
@@ -210,6 +216,7 @@ impl TestRun<'_> {
         let Some(customer) = self.simulation.customer(&state.customer) else {
             return;
         };
+
         let compiled = self.version_of(state);
         let explained = why(&compiled, state, customer, now);
         let transitions = compiled
@@ -252,6 +259,7 @@ impl TestRun<'_> {
             let to = Some(way.to.as_str()).filter(|_| !way.stays);
             signals.facts(state, conditions, to);
         }
+
         for exit in &compiled.exit {
             for kind in &exit.on {
                 signals.of(kind, [&exit.where_, &exit.when]).ends = true;

@@ -19,6 +19,7 @@ impl TestRun<'_> {
         if step.wake {
             return Err("`wake` belongs to an import: expected `history`".to_owned());
         }
+
         if let Some(migrate) = &step.migrate {
             return self.migrate(migrate);
         }
@@ -28,6 +29,7 @@ impl TestRun<'_> {
                 .set_topic(&customer, topic, *subscribed)
                 .map_err(|why| format!("`contact` at the top of the file: {why}"))?;
         }
+
         let result = if let Some(other) = &step.link {
             let both = [self.customer(step)?, self.identifier("link", other)?];
             self.simulation.link(&both)
@@ -49,9 +51,10 @@ impl TestRun<'_> {
         key: &str,
         named: &BTreeMap<String, String>,
     ) -> Result<Identifier, String> {
-        let identity = self.simulation.identity();
-        let identity =
-            identity.ok_or_else(|| format!("`{key}` needs `identity` at the top of the file"))?;
+        let identity = self
+            .simulation
+            .identity()
+            .ok_or_else(|| format!("`{key}` needs `identity` at the top of the file"))?;
         match identifiers(named, &self.compiled, Some(identity))?.as_slice() {
             [one] => Ok(one.clone()),
             _ => Err(format!("`{key}` takes one identifier, such as {{ email: ann@example.org }}")),

@@ -44,6 +44,7 @@ impl TestRun<'_> {
                 ));
             }
         };
+
         let key = Key::of(
             self.execution(step, &[])?
                 .ok_or("no execution has started, so no action can have a result")?,
@@ -55,6 +56,7 @@ impl TestRun<'_> {
             self.simulation.result_of_number(&key, number, result);
             return Ok(None);
         }
+
         let state = self.simulation.execution(&key);
         let owed: Vec<&str> =
             state.into_iter().flat_map(|s| &s.owed).map(|o| o.action.place.as_str()).collect();

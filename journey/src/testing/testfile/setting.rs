@@ -42,6 +42,7 @@ impl Setting {
             Supply::Files(load, _) => load,
             Supply::Workspace(_) => &no_files,
         };
+
         let mut versions = BTreeMap::from([(CURRENT.to_owned(), compiled.clone())]);
         for (name, source) in &file.versions {
             let version = if name == CURRENT {
@@ -56,12 +57,14 @@ impl Setting {
             let located = |why| problem(line, column, format!("version `{}`: {why}", short(name)));
             versions.insert(name.clone(), version.map_err(located)?);
         }
+
         if let Some(policy) = &file.contact {
             let line = policy.referenced.line();
             let column = policy.referenced.column();
             let located = |why| problem(line, column, format!("`contact`: {why}"));
             policy.value.check().map_err(located)?;
         }
+
         Ok(Setting {
             identity: file.identity()?,
             audiences: audiences::collect((file, text), versions.values(), supply)?,

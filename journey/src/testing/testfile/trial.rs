@@ -197,6 +197,7 @@ pub fn try_out_checked<S>(
             return trial;
         }
     };
+
     let mut again = write::begin(text);
     let mut bytes = 0;
     for test in &file.tests {
@@ -217,6 +218,7 @@ pub fn try_out_checked<S>(
             if let Some(check) = check {
                 running.simulation.check_actions(Rc::clone(check));
             }
+
             let mut last = None;
             let mut ended = Ok(());
             for step in &test.value.steps {
@@ -236,6 +238,7 @@ pub fn try_out_checked<S>(
                     }
                 }
             }
+
             // This cannot fail, because `last` has already run successfully.
             tried.next = running.next(last).unwrap_or_default();
             bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
@@ -244,6 +247,7 @@ pub fn try_out_checked<S>(
         trial.problems.extend(ended.err());
         trial.tests.push(tried);
     }
+
     if trial.problems.is_empty() {
         trial.as_test = again;
     }
@@ -274,6 +278,7 @@ impl TestRun<'_> {
             let shown = noted.shown.as_mut();
             shown.map_or(Vec::new(), |s| std::mem::take(&mut s.entries))
         };
+
         let failures = self.compare(&step.value, &did, from)?;
         let expect = self.found(&step.value, &did, from, &entries)?;
         let at = self.simulation.clock().unwrap_or(self.start);
@@ -282,6 +287,7 @@ impl TestRun<'_> {
             let customer = self.simulation.customer(&state.customer)?;
             Some((state, why(&self.version_of(state), state, customer, at)))
         });
+
         let shown = show(TriedStep {
             line: line(step),
             at,

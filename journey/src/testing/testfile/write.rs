@@ -53,6 +53,7 @@ fn fields(step: &Step, text: &str) -> Fields {
     word("hold", &step.hold);
     word("resume", &step.resume);
     word("stop", &step.stop);
+
     if let Some(result) = &step.result {
         let mut end = serde_json::Map::new();
         end.insert("action".to_owned(), result.action.clone().into());
@@ -71,6 +72,7 @@ fn fields(step: &Step, text: &str) -> Fields {
         end.extend(result.nth.map(|nth| ("nth".to_owned(), nth.get().into())));
         fields.push(("result", end.into()));
     }
+
     fields.extend(step.migrate.as_ref().map(|m| ("migrate", serde_json::json!(m))));
     for (name, identifier) in
         [("link", &step.link), ("merge", &step.merge), ("unlink", &step.unlink)]
@@ -85,6 +87,7 @@ fn fields(step: &Step, text: &str) -> Fields {
     for (name, is_set) in [("retry", step.retry), ("wake", step.wake)] {
         fields.extend(is_set.then_some((name, Json::Bool(true))));
     }
+
     fields.extend(step.customer.as_ref().map(|c| ("customer", texts(c))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
         // The step has already run, so its value is valid.

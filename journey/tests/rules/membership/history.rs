@@ -8,7 +8,8 @@ fn a_contact_is_known_since_their_first_import() {
     for (when, plan) in [("0s", FREE), ("20d", PRO)] {
         world.step(when, "wait");
         send(&mut world, plan, |signal| {
-            (signal.kind, signal.source) = (IMPORTED.into(), IMPORT_SOURCE.into());
+            signal.kind = IMPORTED.into();
+            signal.source = IMPORT_SOURCE.into();
         });
     }
     put(&mut world, IS_DORMANT);

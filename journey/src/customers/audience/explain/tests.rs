@@ -68,6 +68,7 @@ fn running_totals_find_the_same_change_as_trying_every_slot() {
         "SUM OP COUNT",
         "[2, 5].exists(n, COUNT OP n)",
     ];
+
     for condition in conditions {
         let mut changes = 0;
         for operator in ["<", "<=", "==", "!=", ">=", ">"] {
@@ -83,6 +84,7 @@ fn running_totals_find_the_same_change_as_trying_every_slot() {
                 changes += usize::from(expected.1.is_some());
             }
         }
+
         assert!(changes > 30, "{condition} changed only {changes} times");
     }
 }

@@ -19,13 +19,12 @@ impl DecisionBuilder<'_> {
         version: &Compiled,
     ) -> BTreeMap<String, Vec<RecentSignal>> {
         let mut patterns = BTreeMap::new();
-        let (Some(ours), Some(theirs)) = (self.stage(), stage_named(version, &other.visit.stage))
-        else {
-            return patterns;
-        };
+        let Some(ours) = self.stage() else { return patterns };
+        let Some(theirs) = stage_named(version, &other.visit.stage) else { return patterns };
         if ours.name != theirs.name {
             return patterns;
         }
+
         let versions =
             Versions { migration: &Migration::default(), old: version, new: self.compiled };
         for (theirs, ours) in versions.transitions(&theirs.transitions, &ours.transitions) {
@@ -45,6 +44,7 @@ impl DecisionBuilder<'_> {
                 patterns.insert(ours.place.clone(), combined);
             }
         }
+
         self.inherit_reminders(other, theirs, ours);
         patterns
     }

@@ -58,11 +58,8 @@ impl DecisionBuilder<'_> {
         let defined = all
             .filter(|a| a.kind == action.kind && a.awaited.as_ref() == Some(name))
             .min_by_key(|a| stage_of(&a.place) != stage)?;
-        let (Body::Map(keys), Ok(Value::Map(mut body))) =
-            (&defined.body, Value::from_json(&action.body))
-        else {
-            return None;
-        };
+        let Body::Map(keys) = &defined.body else { return None };
+        let Ok(Value::Map(mut body)) = Value::from_json(&action.body) else { return None };
         let outcomes = keys
             .get(OUTCOMES)
             .map(|list| fill(list, &versions.new.base, &self.scope(None), &Default::default()))

@@ -18,12 +18,14 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
             notes.push(progress.moved(from, to));
         }
     };
+
     let stages = || versions.old.stages.iter();
     let current = stages().filter(|stage| stage.name == before.visit.stage);
     for old in current.chain(stages().filter(|stage| stage.name != before.visit.stage)) {
         let Some(new) = versions.counterpart(&old.name) else {
             continue;
         };
+
         if old.reminders.iter().any(|r| note(&r.place).is_some()) {
             for (old, new) in counterparts::reminders(&old.reminders, &new.reminders) {
                 if let Some(old) = old
@@ -35,6 +37,7 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
                 }
             }
         }
+
         let has_notes = || old.transitions.iter().any(|t| note(&t.place).is_some());
         if old.name == before.visit.stage && has_notes() {
             for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
@@ -46,5 +49,6 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
             }
         }
     }
+
     notes
 }

@@ -21,6 +21,7 @@ pub(crate) fn replay_signal(
 ) -> Execution {
     let mut deciding = DecisionBuilder::new(compiled, customer, state, Moment::of(signal, at));
     deciding.take_facts(signal);
+
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {
         deciding.observe_activity(way, signal);
@@ -28,6 +29,7 @@ pub(crate) fn replay_signal(
             deciding.observe(way, signal);
             continue;
         };
+
         let tests = [way.where_.as_ref(), None];
         if *kind == signal.kind
             && !deciding.state.patterns.contains_key(&way.place)
@@ -37,6 +39,7 @@ pub(crate) fn replay_signal(
             deciding.emit(EventKind::Seen { place, step: 0 });
         }
     }
+
     deciding.state
 }
 
@@ -49,12 +52,12 @@ pub(super) fn with_inherited(
     (old, seen): (&Transition, &[RecentSignal]),
 ) -> Vec<RecentSignal> {
     let mut progress = replayed.to_vec();
-    let (Some((kinds, within)), Some((before, was))) = (steps(new), steps(old)) else {
-        return progress;
-    };
+    let Some((kinds, within)) = steps(new) else { return progress };
+    let Some((before, was)) = steps(old) else { return progress };
     if discriminant(&new.trigger) != discriminant(&old.trigger) || within != was {
         return progress;
     }
+
     let tests = |way: &Transition, step: usize| {
         [way.where_.as_ref(), way.trigger.filter(step)].map(|test| test.map(|t| t.source.clone()))
     };
@@ -62,6 +65,7 @@ pub(super) fn with_inherited(
         let is_same_kind = kinds.get(step).is_some_and(|k| before.get(earlier) == Some(k));
         is_same_kind && tests(new, step) == tests(old, earlier)
     };
+
     if matches!(new.trigger, Trigger::Sequence { .. }) {
         let shared = (0..seen.len()).take_while(|&step| fits(step, step)).count();
         if shared > progress.len() {
@@ -69,6 +73,7 @@ pub(super) fn with_inherited(
         }
         return progress;
     }
+
     for signal in seen {
         let earlier = signal.step as usize;
         let is_counted = |p: &RecentSignal| kinds.get(p.step as usize) == before.get(earlier);
@@ -79,6 +84,7 @@ pub(super) fn with_inherited(
             progress.push(RecentSignal { step, ..*signal });
         }
     }
+
     progress
 }
 

@@ -109,9 +109,13 @@ impl Transfer {
         filled: &Filled,
     ) -> Transfer {
         let mut mover = Mover { versions, before, scope, filled, result: Transfer::default() };
-        let old_journey = &versions.old.deadlines;
-        let new_journey = &versions.new.deadlines;
-        mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
+
+        mover.deadlines(
+            TimerKind::JourneyDeadline,
+            &versions.old.deadlines,
+            &versions.new.deadlines,
+        );
+
         let begun = old
             .transitions
             .iter()
@@ -125,29 +129,36 @@ impl Transfer {
             });
             mover.transition(old, new, replayed.as_ref());
         }
+
         for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
             mover.repeat(old, new);
         }
         for (old, new) in counterparts::reminders(&old.reminders, &new.reminders) {
             mover.reminder(old, new);
         }
+
         if let Some(wait) = &new.stalled_after {
-            let places = (stalled_place(&old.name), stalled_place(&new.name));
+            let old_place = stalled_place(&old.name);
+            let new_place = stalled_place(&new.name);
             let old = old
                 .stalled_after
                 .as_ref()
-                .map(|wait| Timed::wait(&places.0, TimerKind::Stalled, wait));
-            let new = Timed::wait(&places.1, TimerKind::Stalled, wait);
+                .map(|wait| Timed::wait(&old_place, TimerKind::Stalled, wait));
+            let new = Timed::wait(&new_place, TimerKind::Stalled, wait);
             mover.wait(new, mover.progress(old), before.visit.began.at);
         }
+
         mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
+
         // Restore the original order, because timers with the same due time fire in the order in
         // which they were armed.
         let mut result = mover.result;
         result.timers.sort_by_key(|new| {
-            let mut old = before.timers.iter();
-            let found = old.position(|old| result.places.get(&old.place) == Some(&new.place));
-            found.unwrap_or(usize::MAX)
+            before
+                .timers
+                .iter()
+                .position(|old| result.places.get(&old.place) == Some(&new.place))
+                .unwrap_or(usize::MAX)
         });
         result
     }
@@ -198,13 +209,14 @@ impl<'a> Mover<'a> {
         let before = self.before;
         let acted = old.and_then(|old| before.patterns.get(&acted_key(&old.place)));
         if let Some(mark) = acted {
-            let patterns = &mut self.result.patterns;
-            patterns.insert(acted_key(&new.place), mark.clone());
+            self.result.patterns.insert(acted_key(&new.place), mark.clone());
             return;
         }
+
         if new.idle().is_some() {
             return self.idle(old.filter(|_| replayed.is_none()), new);
         }
+
         let kept = old.and_then(|old| before.patterns.get(&old.place));
         let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
@@ -214,6 +226,7 @@ impl<'a> Mover<'a> {
             Progress::Over if replayed.is_some() && was_cancelled => Progress::NotStarted,
             progress => progress,
         };
+
         let keeps_pattern = match (&new.trigger, Timed::of(new)) {
             // With `after`, the `absent` period starts at a signal. It needs a timer only if it had
             // one before, or if replaying the timeline found that signal.
@@ -244,6 +257,7 @@ impl<'a> Mover<'a> {
             }
             (_, None) => true,
         };
+
         if keeps_pattern && !seen.is_empty() {
             self.result.patterns.insert(new.place.clone(), seen);
         }
@@ -283,16 +297,19 @@ impl<'a> Mover<'a> {
         let now = self.scope.now;
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
+
         // These timers are recomputed from the definition later on, which would overwrite a due
         // time kept from the old version. A pin prevents that (see `pins`).
         let needs_pin = new.follows_data()
             || new.follows_zone()
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
+
         match progress {
             Progress::NotStarted if recompute => self.start(new, computed),
             Progress::NotStarted => {
                 let due = new.due(now, base, &self.scope);
-                if let (Ok(computed), Ok(due)) = (&computed, &due)
+                if let Ok(computed) = &computed
+                    && let Ok(due) = &due
                     && new.follows_zone()
                     && computed != due
                 {
@@ -314,6 +331,7 @@ impl<'a> Mover<'a> {
                 if let Some(computed) = computed.ok().filter(|time| needs_pin && *time > now) {
                     self.pin(new.place, computed, None);
                 }
+
                 let step = match new.kind {
                     TimerKind::Absent => STAYED_AWAY,
                     TimerKind::Delay | TimerKind::StageDeadline => 0,
@@ -333,17 +351,20 @@ impl<'a> Mover<'a> {
         let began = self.before.visit.began.at;
         let recompute = self.versions.migration.recompute;
         let timed = Timed::wait(&new.place, TimerKind::Repeat, &new.every);
+
         let Some(old) = old else {
             let start = if recompute { began } else { now };
             self.start(timed, timed.due(start, base, &self.scope));
             self.count_rounds_from(new, start);
             return;
         };
+
         // A repeat without a pending timer has no rounds left.
         let timer = self.timer(&old.place);
         let Some(timer) = timer.filter(|t| new.at_most.is_none_or(|most| t.round <= most)) else {
             return;
         };
+
         let recomputed = match timer.round {
             _ if !recompute || timer.replay_at.is_some() => None,
             1 => timed.due(began, base, &self.scope).ok(),
@@ -352,6 +373,7 @@ impl<'a> Mover<'a> {
         };
         let due = recomputed.unwrap_or(timer.due);
         self.keep(timer, &new.place, due, timer.round);
+
         let start = match recomputed {
             Some(_) => began,
             None if old.every.source == new.every.source => {

@@ -76,6 +76,7 @@ fn oauth2(node: &Node) -> Result<OAuth2, String> {
     if let Some(name) = &oauth.header {
         check_header_name(name).map_err(|why| at(node, why))?;
     }
+
     let is_jwt = oauth.grant == Grant::JwtBearer;
     if !is_jwt && fields.get("client_id").is_none() {
         return Err(at(node, "missing field `client_id`"));
@@ -92,6 +93,7 @@ fn oauth2(node: &Node) -> Result<OAuth2, String> {
             return Err(at(node, why));
         }
     }
+
     for (name, node) in fields.entries("params")? {
         let is_repeated = name == "scope" && oauth.scope.is_some() && !is_jwt;
         if is_repeated || RESERVED_PARAMS.contains(&name) {

@@ -41,6 +41,7 @@ fn hostile_texts_are_refused_fast() {
         "'".repeat(MAX_SOURCE),
         "\"\\".repeat(MAX_SOURCE / 2),
     ];
+
     for text in [terms, columns, macros].iter().chain(&worst) {
         // Parse on our own thread, because the CPU time of the thread that `Expression::parse`
         // spawns cannot be read.
@@ -49,6 +50,7 @@ fn hostile_texts_are_refused_fast() {
             (Expression::read(text), cpu_time().saturating_sub(began))
         });
         let (result, took) = timed.expect("the parser does not panic");
+
         let name = text.chars().take(12).collect::<String>();
         assert!(result.is_err(), "{name}… was accepted");
         let message = result.map_or_else(|r| r.message, |_| String::new());
@@ -67,6 +69,7 @@ fn evaluation_has_a_budget() {
     signal.data.insert("text".to_owned(), Value::String(text));
     let customer = customer();
     let scope = Scope { signal: Some(&signal), customer: &customer, execution: None, now: Time(0) };
+
     let cases = [
         ("size(signal.data.list.map(x, x + 1)) == 1000", Ok(true)),
         ("signal.data.longer.all(x, x >= 0)", Err("the limit is 1000")),
@@ -77,6 +80,7 @@ fn evaluation_has_a_budget() {
         ("signal.data.text.replace(\"x\", signal.data.text) == \"\"", Err("too expensive")),
         ("size(signal.data.text.split(\"\")) > 0", Err("too expensive")),
     ];
+
     for (source, expected) in cases {
         let began = cpu_time();
         let found = Expression::parse(source).unwrap().holds(&Base::default(), &scope);

@@ -118,6 +118,7 @@ impl Renderer<'_> {
         use Operand::{Blank, Empty};
         let a = self.tested(left)?;
         let b = self.tested(right)?;
+
         let keyword = match ((left, &a), (right, &b)) {
             ((Blank | Empty, _), (Blank | Empty, _)) => Some(false),
             ((Blank, _), (_, value)) | ((_, value), (Blank, _)) => {
@@ -131,6 +132,7 @@ impl Renderer<'_> {
         let is_unordered = |value: &Value| {
             matches!(value, Value::Null | Value::Bool(_) | Value::List(_) | Value::Map(_))
         };
+
         Ok(match operator {
             "==" | "!=" | "<>" => keyword.unwrap_or_else(|| a.same(&b)) == (operator == "=="),
             "contains" => values::is_truthy(&b) && contains(&a, &b),

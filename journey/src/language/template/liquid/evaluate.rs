@@ -163,11 +163,16 @@ impl Renderer<'_> {
     }
 
     fn call(&mut self, input: Datum, call: &Call) -> Result<Datum, String> {
-        let option = call.option.as_ref().map(|option| self.operand(option)).transpose()?;
-        let option = option.map(|option| option.value);
+        let option = call
+            .option
+            .as_ref()
+            .map(|option| self.operand(option))
+            .transpose()?
+            .map(|option| option.value);
         let Some(apply) = call.filter.apply else {
             return self.fall_back(input, &call.arguments[0], option);
         };
+
         let rest = call
             .arguments
             .iter()
@@ -183,6 +188,7 @@ impl Renderer<'_> {
             base: self.base,
             scope: self.scope,
         };
+
         let name = call.filter.name;
         let value = match apply(&arguments) {
             Ok(value) => value,
@@ -192,6 +198,7 @@ impl Renderer<'_> {
                 Value::Null
             }
         };
+
         if name == "date"
             && self.date_warning.is_none()
             && value == input.value
@@ -200,6 +207,7 @@ impl Renderer<'_> {
             let why = Unreadable::Ambiguous.explain(&value);
             self.date_warning = Some(format!("`date` leaves a value unchanged, because {why}"));
         }
+
         filters::note_encoding(name, &mut origin.encoded);
         let (fragments, is_joined) = filters::keep_parts(name, &arguments, &value).unzip();
         let mut inputs = std::iter::once(&input).chain(&rest);
@@ -208,6 +216,7 @@ impl Renderer<'_> {
         if fragments.is_none() && has_their_text && inputs.any(|datum| datum.link().is_some()) {
             origin.flattened_by = Some(name.into());
         }
+
         let datum = Datum { value, origin, fragments, is_joined: is_joined == Some(true) };
         self.pay_for(&datum)?;
         Ok(datum)
@@ -269,6 +278,7 @@ impl Renderer<'_> {
             .map(Datum::weight)
             .sum();
         self.charge(cost)?;
+
         let mut variables = Vec::new();
         for name in names {
             if let Some(variable) = self.variables.get(name)
@@ -283,6 +293,7 @@ impl Renderer<'_> {
             }
         }
         datum.origin.read.insert(index);
+
         let before = self.steps;
         let result = self.program.expressions[index].eval_embedded(
             self.base,
@@ -291,6 +302,7 @@ impl Renderer<'_> {
             &mut self.steps,
         );
         self.budget.spend((before - self.steps) as usize * BYTES_PER_STEP)?;
+
         match result {
             // Without this limit, a loop could nest a variable one level deeper on every iteration.
             Ok(value) if !names.is_empty() && value.depth() > MAX_JSON_DEPTH => {
@@ -314,6 +326,7 @@ impl Renderer<'_> {
                 PathStep::Index(index) => self.operand(index).map(|index| index.value),
             })
             .collect::<Result<Vec<_>, _>>()?;
+
         let mut origin = Origin::default();
         let start = match self.variables.get(&path.root) {
             Some(variable) if path.steps.is_empty() => return Ok(variable.clone()),
@@ -326,6 +339,7 @@ impl Renderer<'_> {
                 Some((self.program.expressions[index].look_up(self.base, self.scope)?, covered))
             }),
         };
+
         let mut cost = 0;
         let found = start.and_then(|(start, covered)| {
             path.steps.iter().zip(&keys).skip(covered).try_fold(start, |value, (step, key)| {
@@ -343,6 +357,7 @@ impl Renderer<'_> {
                 })
             })
         });
+
         if found.is_none() && origin.missing.is_empty() {
             origin.missing.insert(path.source.as_str().into());
         }

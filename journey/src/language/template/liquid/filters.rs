@@ -130,6 +130,7 @@ pub(super) fn check(call: &Call) -> Result<(), String> {
     if !(required..=parameters.len()).contains(&call.arguments.len()) {
         return Err(call.filter.misused());
     }
+
     let positional = parameters.iter().copied().zip(&call.arguments);
     for (parameter, argument) in positional.chain(call.filter.option().zip(call.option.as_ref())) {
         let value = match argument {

@@ -91,12 +91,14 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
         if !content.is_empty() {
             lexer.tokens.push(Token { at, kind: TokenKind::Text, content });
         }
+
         match next {
             None => break,
             Some(at) if source[at..].starts_with("{{") => lexer.output(at, trims)?,
             Some(at) => lexer.tag(at)?,
         }
     }
+
     let mut tags = lexer.tokens.iter().filter(|token| token.kind != TokenKind::Text);
     match tags.nth(MAX_TAGS) {
         Some(token) => {
@@ -215,6 +217,7 @@ impl<'s> Lexer<'s> {
             while token.kind == TokenKind::Tag("liquid") {
                 token = Token::tag(token.at, token.content);
             }
+
             match token.kind {
                 TokenKind::Tag("comment") => comments += 1,
                 TokenKind::Tag("endcomment") if comments > 0 => comments -= 1,
@@ -229,6 +232,7 @@ impl<'s> Lexer<'s> {
                 _ => self.tokens.push(token),
             }
         }
+
         if comments > 0 {
             return Err(open.mistake("has a comment that is never closed; add `endcomment`"));
         }

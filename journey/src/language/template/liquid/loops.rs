@@ -11,25 +11,31 @@ type Fields = BTreeMap<String, Value>;
 
 impl<'a> Renderer<'a> {
     pub fn for_loop(&mut self, each: &'a Loop) -> Result<Flow, String> {
-        let offset = if each.resumes {
+        let requested = if each.resumes {
             self.offsets.get(each.name.as_str()).copied()
         } else {
             self.option("offset", each.offset.as_ref(), values::integer)?
         };
-        let offset = offset.unwrap_or(0);
+        let offset = requested.unwrap_or(0);
         let limit = self.option("limit", each.limit.as_ref(), values::integer)?;
         let Datum { value, origin, .. } = self.collection(each)?;
         let mut items = segment(value, offset, limit);
         let length = items.len() as i64;
         self.offsets.insert(&each.name, offset.saturating_add(length));
+
         if items.is_empty() {
             return self.nodes(&each.otherwise);
         }
         if each.reversed {
             items.reverse();
         }
-        let parent = self.variables.bound.iter().rfind(|(name, _)| *name == "forloop");
-        let parent = parent.map_or(Value::Null, |(_, parent)| parent.value.clone());
+
+        let parent = self
+            .variables
+            .bound
+            .iter()
+            .rfind(|(name, _)| *name == "forloop")
+            .map_or(Value::Null, |(_, parent)| parent.value.clone());
         for (index, item) in (0..).zip(items) {
             let mut fields = position(index, length);
             fields.insert("name".to_owned(), Value::String(each.name.clone()));
@@ -46,6 +52,7 @@ impl<'a> Renderer<'a> {
         if !values::is_truthy(&value) {
             return Ok(());
         }
+
         // Unlike `for`, `tablerow` reads `nil` as 0.
         let mut option = |name, given: Option<&Operand>| {
             self.option(name, given, values::leading_integer)
@@ -55,15 +62,18 @@ impl<'a> Renderer<'a> {
         let items = segment(value, offset, option("limit", each.limit.as_ref())?);
         let length = items.len() as i64;
         let columns = option("cols", each.columns.as_ref())?.unwrap_or(length);
+
         let mut row = 1;
         let mut column = 0;
         self.write("<tr class=\"row1\">\n")?;
         for (index, item) in (0..).zip(items) {
             if index > 0 && column == columns {
-                (row, column) = (row + 1, 0);
+                row += 1;
+                column = 0;
                 self.write(&format!("</tr>\n<tr class=\"row{row}\">"))?;
             }
             column += 1;
+
             let mut fields = position(index, length);
             fields.extend(named([
                 ("row", Value::Int(row)),
@@ -72,6 +82,7 @@ impl<'a> Renderer<'a> {
                 ("col_first", Value::Bool(column == 1)),
                 ("col_last", Value::Bool(column == columns)),
             ]));
+
             self.write(&format!("<td class=\"col{column}\">"))?;
             let flow = self.iteration(each, item, &origin, ("tablerowloop", fields))?;
             self.write("</td>")?;

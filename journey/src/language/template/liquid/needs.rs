@@ -171,6 +171,7 @@ mod tests {
             "{% unless vars.new == blank %}{{ vars.new }}{% endunless %}",
             "{% raw %}{{ vars.new }}{% endraw %}",
         ];
+
         let lacks = |path: &FactPath| (path.0[1] != "old").then(|| path.0[..2].join("."));
         let unmet = |text| Template::parse_as(text, Syntax::Liquid).unwrap().unmet_needs(&lacks);
         for text in needed {

@@ -67,6 +67,7 @@ impl Operands<'_> {
         if let Some(why) = quoted_name(source) {
             return Err(why.to_owned());
         }
+
         let starts_with_variable =
             scan::name(source).is_some_and(|(name, _)| self.is_variable(name));
         let has_liquid_filter = scan::split(source, &["|"]).iter().skip(1).any(|call| {
@@ -75,6 +76,7 @@ impl Operands<'_> {
         if starts_with_variable || (has_liquid_filter && !source.contains('\\')) {
             return self.pipeline(source);
         }
+
         let reads_variable = |e: &Expression| {
             self.is_variable(&e.source) || e.roots().iter().any(|root| self.is_variable(root))
         };
@@ -82,6 +84,7 @@ impl Operands<'_> {
         let Some(placeholder) = placeholder.filter(|p| !p.expressions().any(reads_variable)) else {
             return self.pipeline(source);
         };
+
         let json = placeholder.json;
         let (first, fallbacks) = placeholder.into_expressions();
         let input = self.placeholder_operand(first)?;
@@ -153,6 +156,7 @@ impl Operands<'_> {
         if text.is_empty() {
             return Err("is missing a value, such as `customer.name` or `\"text\"`".to_owned());
         }
+
         if let Some(literal) = literal(text) {
             return Ok(literal);
         }
@@ -166,6 +170,7 @@ impl Operands<'_> {
         if let Some((root, steps)) = segments(text) {
             return self.nested(|this| this.path(text, root, &steps));
         }
+
         // `[x]` is ambiguous: Liquid would look up the variable that `x` names, while CEL would
         // build a list.
         if scan::bracketed(text, '[', ']')
@@ -179,6 +184,7 @@ impl Operands<'_> {
         if scan::cut(text, &["not"]).is_some() {
             return Err("has `not`; use `{% unless … %}` or `!=`".to_owned());
         }
+
         let expression = Expression::read(text).map_err(|why| {
             let is_typeset = text.contains(['“', '”', '‘', '’'])
                 || ["&quot;", "&gt;", "&lt;"].iter().any(|e| text.contains(e));
@@ -226,6 +232,7 @@ impl Operands<'_> {
                 "has `{root}`, which cannot be a variable; write `vars[\"{root}\"]` or `customer[\"{root}\"]`"
             ));
         }
+
         let steps = written
             .iter()
             .map(|segment| match *segment {

@@ -71,6 +71,7 @@ pub(in crate::language::template) fn parse<'s>(
             TokenKind::Output | TokenKind::Tag(_) => Fragment::Value(token.written().into()),
         });
     }
+
     let mut parser = Parser { tokens: tokens.into_iter(), operands, depth: 0, loops: 0 };
     match parser.nodes()? {
         (_, Some(stray)) => Err(stray
@@ -152,9 +153,11 @@ impl<'s> Parser<'s> {
                 "nests deeper than {MAX_NESTING} levels; use `elsif` or `case`"
             )));
         }
+
         self.depth += 1;
         let (nodes, next) = self.nodes()?;
         self.depth -= 1;
+
         let next = next.ok_or_else(|| open.unclosed(name))?;
         match next.kind {
             TokenKind::Tag(found) if dividers.contains(&found) => {
@@ -178,6 +181,7 @@ impl<'s> Parser<'s> {
             variable(token.content)
                 .ok_or_else(|| refuse(format!("needs a name, as in `{{% {name} total %}}`")))
         };
+
         Ok(match name {
             "if" | "unless" => self.conditional(token, name)?,
             "case" => self.case(token)?,
@@ -318,6 +322,7 @@ impl<'s> Parser<'s> {
         if scan::cut(text, &["|"]).is_some() {
             return Err("cannot have a filter here; compute the list first with `{% assign name = … | … %}`".to_owned());
         }
+
         let options: Vec<_> = scan::outermost(text).filter_map(option_at).collect();
         let start = |n: usize| options.get(n).map_or(text.len(), |(at, _)| *at);
         let collection = text[..start(0)].trim_end_matches(is_gap);
@@ -333,6 +338,7 @@ impl<'s> Parser<'s> {
             body: Vec::new(),
             otherwise: Vec::new(),
         };
+
         for (n, &(at, name)) in options.iter().enumerate() {
             let value = text[at + name.len()..start(n + 1)].trim_matches(is_gap);
             match (name, value.strip_prefix(':').unwrap_or(value).trim()) {

@@ -115,6 +115,7 @@ impl Program {
             slot.fragments = Some(vec![Fragment::Text(text.to_owned())]);
             renderer.variables.assigned.insert(name, slot);
         }
+
         renderer.nodes(&self.nodes)?;
         renderer.blocking.add(&renderer.output.origin);
         Ok(Rendered {
@@ -223,6 +224,7 @@ impl<'a> Renderer<'a> {
             self.budget.spend(text.len())?;
             datum.value = Value::String(text);
         }
+
         let is_missing = !datum.origin.missing.is_empty();
         if self.output.is_captured {
             return self.print(&datum);
@@ -238,6 +240,7 @@ impl<'a> Renderer<'a> {
             self.empty.insert(&pipeline.source);
         }
         self.print(&datum)?;
+
         let read = datum.origin.read.iter().chain(&self.signal_tests);
         self.readings.push(Reading {
             expressions: read.map(|index| &self.program.expressions[*index]).collect(),

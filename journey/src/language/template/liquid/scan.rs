@@ -68,8 +68,8 @@ pub(super) fn is_name_part(c: char) -> bool {
 
 /// The name that a text starts with, and what follows it.
 pub(super) fn name(text: &str) -> Option<(&str, &str)> {
-    let rest = text.strip_prefix(|c: char| c.is_ascii_alphabetic() || c == '_')?;
-    let rest = rest.trim_start_matches(is_name_part);
-    let rest = rest.strip_prefix('?').unwrap_or(rest);
+    let after_first = text.strip_prefix(|c: char| c.is_ascii_alphabetic() || c == '_')?;
+    let after_first = after_first.trim_start_matches(is_name_part);
+    let rest = after_first.strip_prefix('?').unwrap_or(rest);
     Some((&text[..text.len() - rest.len()], rest.trim_start()))
 }

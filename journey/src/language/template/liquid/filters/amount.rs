@@ -100,12 +100,13 @@ fn write(
 ) -> Result<(&'static str, String), String> {
     // Unlike in arithmetic, non-numeric values do not count as 0: nobody should be quoted a price
     // of 0.00 by mistake.
-    let number = values::parse_number(values::text(value).trim());
+    let parsed = values::parse_number(values::text(value).trim());
     let number =
-        number.ok_or_else(|| format!("needs a number such as 1234.5, found {}", value.kind()))?;
+        parsed.ok_or_else(|| format!("needs a number such as 1234.5, found {}", value.kind()))?;
     let rounded = math::round(&number, decimals.unwrap_or(DEFAULT_DECIMALS).into())?.to_text();
     let unsigned = rounded.trim_start_matches('-');
     let (mut whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
+
     let sizes = locale.group_sizes();
     let mut groups = Vec::new();
     for size in sizes.iter().chain(sizes.last().into_iter().cycle()) {
@@ -120,6 +121,7 @@ fn write(
     groups.push(whole);
     groups.reverse();
     let mut digits = groups.join(locale.group_separator());
+
     let fraction = format!("{fraction:0<width$}", width = usize::from(decimals.unwrap_or(0)));
     if !fraction.is_empty() {
         digits.extend([locale.decimal_point(), &fraction]);

@@ -45,15 +45,15 @@ pub(super) fn date(a: &Arguments<'_>) -> Filtered {
     if let Some(day) = format_day(a, format, locale) {
         return string(day);
     }
-    let time = match read(a, &zone) {
+    let in_range = match read(a, &zone) {
         Some(time) => Timestamp::from_microsecond(time.0).ok(),
         // An integer that is not a valid time is an error, because printing it unchanged would mean
         // nothing to the reader.
         None if matches!(reading::number(value), Some(Value::Int(_))) => None,
         None => return Ok(value.clone()),
     };
-    let time =
-        time.ok_or("needs a date before the year 10000, or Unix time in seconds or milliseconds")?;
+    let time = in_range
+        .ok_or("needs a date before the year 10000, or Unix time in seconds or milliseconds")?;
     string(strftime(&time.to_zoned(zone), format, locale)?)
 }
 

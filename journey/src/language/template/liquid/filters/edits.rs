@@ -21,6 +21,7 @@ pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<V
     let Value::String(result) = result else {
         return None;
     };
+
     let inserts_value =
         filter.starts_with("replace") && matches!(argument(a, 1), Fragment::Value(_));
     let mut parts = match &a.input.fragments {
@@ -36,6 +37,7 @@ pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<V
     if parts.iter().any(has_unknown_parts) {
         return None;
     }
+
     match filter {
         "upcase" => parts.iter_mut().for_each(|p| p.edit(str::to_uppercase)),
         "downcase" => parts.iter_mut().for_each(|p| p.edit(str::to_lowercase)),
@@ -46,6 +48,7 @@ pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<V
         }
         _ => parts = splice(parts, edits(filter, a, result)?),
     }
+
     let text: String = parts.iter().map(Fragment::text).collect();
     (text == *result).then_some(parts)
 }
@@ -74,6 +77,7 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
     let old = a.text(0);
     let written = |text: &str| Fragment::Text(text.to_owned());
     let replace = |(at, _): (usize, &str)| (at..at + old.len(), argument(a, 1));
+
     let edits: Vec<Edit> = match filter {
         "replace" | "remove" => {
             let found = text.match_indices(&*old).take(MAX_EDITS + 1);
@@ -121,6 +125,7 @@ fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
         }
         _ => return None,
     };
+
     (edits.len() <= MAX_EDITS).then_some(edits)
 }
 
@@ -136,6 +141,7 @@ fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
         let end = start + text.len();
         part.edit(|_| String::new());
         let mut piece = String::new();
+
         while let Some((range, new)) =
             edits.next_if(|(range, _)| range.start < end || range.end == end)
         {
@@ -156,9 +162,11 @@ fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
                 value.link = Some(String::new());
             }
         }
+
         piece.push_str(text.get(done - start..).unwrap_or_default());
         push(&mut spliced, with_text(&part, &piece));
-        (start, done) = (end, done.max(end));
+        start = end;
+        done = done.max(end);
     }
     spliced
 }

@@ -93,7 +93,9 @@ fn slice(a: &Arguments<'_>) -> Filtered {
     let skipped = |size: usize| {
         usize::try_from(if start < 0 { start + size as i64 } else { start }).unwrap_or(size)
     };
-    if let (Value::List(list), None) = (&a.input.value, &a.input.fragments) {
+    if let Value::List(list) = &a.input.value
+        && a.input.fragments.is_none()
+    {
         return collect(list.iter().skip(skipped(list.len())).take(length));
     }
     let text = a.input.text();

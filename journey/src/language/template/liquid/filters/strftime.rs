@@ -18,6 +18,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
         let mut characters = after.chars();
         let code = characters.next().unwrap_or('%');
         rest = characters.as_str();
+
         let takes_flags = match code {
             'z' => width.is_empty() && flags.chars().all(|flag| flag == ':'),
             'c' => !flags.contains([':', '#']),
@@ -26,6 +27,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
         if !takes_flags {
             return Err(format!("has no code `%{flags}{width}{code}`; write `%{code}`"));
         }
+
         let width = width.parse().ok().map(|width: usize| width.min(MAX_WIDTH));
         let (text, usual_width, usual_padding) = match (code, numeric(time, code)) {
             (_, Some((number, width, padding))) => (number.to_string(), width, padding),
@@ -40,6 +42,7 @@ pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<Str
             }
             _ => (textual(time, code, locale, has_day)?, 0, ' '),
         };
+
         let padding = match flags.chars().rfind(|flag| "_0".contains(*flag)) {
             Some('_') => ' ',
             flag => flag.unwrap_or(usual_padding),
@@ -99,6 +102,7 @@ fn textual(time: &Zoned, code: char, locale: Locale, has_day: bool) -> Result<St
             .filter(|own| !own.is_empty())
             .unwrap_or_else(|| name(&["AM", "PM"], time.hour() / 12))
     };
+
     Ok(match code {
         'B' => {
             name(locale.standalone_months().filter(|_| !has_day).unwrap_or(locale.months()), month)
