@@ -40,15 +40,16 @@ fn signal(kind: &str) -> Signal {
 
 /// The decision on an application's second signal.
 fn decision() -> Decision {
-    let loan = Journey::compile(LOAN, &Known::default()).expect("a good journey");
-    let loan = loan.compiled;
+    let loan = Journey::compile(LOAN, &Known::default()).expect("a good journey").compiled;
     let start = signal("bank.A_SUBMITTED");
     let customer = Customer::new(start.identifiers[0].clone());
     let begun = enter(&loan, 1, &customer, &start, None, 1, Moment::now(Time(0)));
     let state = Execution::replay(&begun).expect("a start");
+
     let moves = signal("bank.A_PARTLYSUBMITTED");
     let now = Moment::now(Time(1));
     let events = decide(&loan, &state, &customer, Input::Signal(&moves), now).expect("it moves");
+
     let customer = moves.identifiers[0].clone();
     let hash = customer_hash(WORKSPACE, &customer);
     let cause = Cause::Signal(signal_to(&moves));

@@ -126,6 +126,7 @@ pub fn changes(
     };
     let limit = request.limit.max(1) as usize;
     let (found, applied) = entries(shard, &request.workspace, from, limit + 1)?;
+
     let mut page = v1::ListShardEventsResponse {
         read_up_to: applied,
         complete_since: complete_since(shard),
@@ -137,9 +138,11 @@ pub fn changes(
         replayed: BTreeSet::new(),
         by_decision: BTreeMap::new(),
     };
+
     for ((index, customer), at) in found {
         if page.changes.len() == limit || bytes >= STREAM_PAGE_BYTES {
-            (page.read_up_to, page.more) = (index.saturating_sub(1), true);
+            page.read_up_to = index.saturating_sub(1);
+            page.more = true;
             break;
         }
         let change = change(shard, request, (index, customer), at, &mut page_messages)?;
@@ -161,6 +164,7 @@ fn change(
         at: at.0,
         ..Default::default()
     };
+
     let mut decisions = decisions_at(shard, customer, index)?;
     decisions.retain(|decision| decision.workspace == request.workspace);
     // History is deleted only before the erasure's log entry. Skip the decisions that precede the
@@ -175,6 +179,7 @@ fn change(
         })?;
         change.expired = !change.erased;
     }
+
     let everything = v1::EventStream::default();
     let stream = request.stream.as_ref().unwrap_or(&everything);
     for decision in &decisions {

@@ -102,15 +102,18 @@ pub fn plan(
         None if released.iter().any(|id| earlier.kept.contains(id)) => earlier.before,
         None => return Ok(None),
     };
+
     let moved = record.linking.moved.iter().map(|(id, _)| *id);
     let unsettled = record.executions.iter().map(|e| e.id(&record.workspace));
     let mut needed =
         BTreeSet::from_iter(moved.filter(|id| !released.contains(id)).chain(unsettled));
+
     let mut after = record.without_trace();
     let mut seen = AllTypes(activity_from(after.expired.take().and_then(|expired| expired.seen)));
     let mut old = earlier.kept;
     let mut signals = 0;
     let mut messages = Follower::new(context);
+
     records_while(context, hash, record.first_index, |stored| {
         let decision = Decision::decode(&stored.bytes)?;
         let is_old = stored.index < before;
@@ -120,6 +123,7 @@ pub fn plan(
         if stored.index < earlier.before {
             return Ok(true);
         }
+
         add_executions(&decision, if is_old { &mut old } else { &mut needed })?;
         match &decision.cause {
             Cause::Signal(signal) if signal.r#type == ENROLLED && !decision.traced => {}
@@ -135,6 +139,7 @@ pub fn plan(
         }
         Ok(true)
     })?;
+
     after.recent.retain(|recent| recent.index >= before);
     after.expired = Some(Box::new(stored::ExpiredHistory {
         before,
@@ -169,6 +174,8 @@ pub(crate) fn apply(
         state.waiting.trimmed(decision.hash, Trim::new(&after));
     }
     let record = &mut state.bucket_mut(decision.hash)?[place];
-    (record.trace, record.recent, record.expired) = (after.trace, after.recent, after.expired);
+    record.trace = after.trace;
+    record.recent = after.recent;
+    record.expired = after.expired;
     Ok(())
 }

@@ -47,6 +47,7 @@ pub fn shard_rows(
     if page.window.after >= page.window.up_to {
         return Ok(page.response);
     }
+
     let mut next = Some(page.from.customer);
     let mut has_progress = false;
     while let Some(from) = next {
@@ -88,7 +89,9 @@ impl Page<'_> {
 
     /// Moves the cursor to the first row of the decision at this log position.
     fn begin(&mut self, index: u64, sub: u32) {
-        (self.place.index, self.place.sub, self.place.row) = (index, sub, 0);
+        self.place.index = index;
+        self.place.sub = sub;
+        self.place.row = 0;
     }
 
     fn push(&mut self, row: v1::ExportRow, unless: Option<v1::ExecutionHandover>) {
@@ -124,6 +127,7 @@ impl Page<'_> {
         if let ExportTable::Visits | ExportTable::Executions = self.selection.table() {
             return replay::add_rows(self, replica, hash);
         }
+
         let resumed = (hash == self.from.customer).then_some(self.from.index);
         let first = resumed.unwrap_or(0).max(self.window.after + 1);
         if self.selection.table() == ExportTable::Messages {
@@ -144,6 +148,7 @@ impl Page<'_> {
                 },
             );
         }
+
         records_while(replica, hash, first, |record| {
             if record.index > self.window.up_to {
                 return Ok(false);

@@ -252,7 +252,8 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
         Kind::Sent => first(&mut record.sent_at),
         Kind::Failed => first(&mut record.failed_at),
         Kind::Bounced => {
-            (record.failed_at, record.bounced_at) = (Some(event.time), Some(event.time))
+            record.failed_at = Some(event.time);
+            record.bounced_at = Some(event.time);
         }
         Kind::BouncedLater => first(&mut record.bounced_at),
         Kind::Opened => first(&mut record.opened_at),
@@ -260,10 +261,13 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
         Kind::Complained => first(&mut record.complained_at),
         Kind::Unsubscribed => first(&mut record.unsubscribed_at),
         Kind::Retried => {
-            (record.skipped_at, record.failed_at, record.bounced_at) = (None, None, None);
+            record.skipped_at = None;
+            record.failed_at = None;
+            record.bounced_at = None;
             record.reason.clear();
         }
     }
+
     let status = match kind {
         Kind::Retried => MessageStatus::Unspecified,
         _ if record.bounced_at.is_some() => MessageStatus::Bounced,
@@ -276,6 +280,7 @@ fn apply(record: &mut MessageRecord, event: MessageEvent) {
     if !event.reason.is_empty() {
         record.reason.clone_from(&event.reason);
     }
+
     if kind == Kind::Sent || record.journey.is_empty() {
         *record = MessageRecord {
             execution: execution_of(&event).to_owned(),

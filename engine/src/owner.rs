@@ -182,6 +182,7 @@ impl Shard {
         let mut may_own = self.may_own.clone();
         let mut transferring = self.group.transferring();
         let mut forwarding = tokio::task::JoinSet::new();
+
         loop {
             let now = role.borrow_and_update().clone();
             let handing_over = transferring.borrow_and_update().is_some();
@@ -202,6 +203,7 @@ impl Shard {
                         _ = may_not.wait_for(|may| !*may) => false,
                         () = stop.cancelled() => false,
                     };
+
                     if transferring.borrow().is_none() && !stop.is_cancelled() {
                         self.warn_interrupted();
                     }
@@ -230,6 +232,7 @@ impl Shard {
                 }
                 Role::Follower { .. } | Role::Leading => {}
             }
+
             tokio::select! {
                 changed = role.changed() => if changed.is_err() { return },
                 changed = may_own.changed() => if changed.is_err() { return },
@@ -255,12 +258,14 @@ impl Shard {
             tokio::time::sleep(Duration::from_millis(50)).await;
             return false;
         }
+
         let (proposals, proposed) = mpsc::unbounded_channel();
         let (confirm, decided) = mpsc::unbounded_channel();
         let (stale_tx, mut stale) = mpsc::unbounded_channel();
         let (again_tx, mut again) = mpsc::unbounded_channel::<(DecisionId, Request)>();
         let (actions_tx, actions) = mpsc::unbounded_channel();
         let (reopened_tx, reopened) = mpsc::unbounded_channel();
+
         let keep = self.awake.max(1);
         let args = ShardArgs {
             customers: self.customers.clone(),
@@ -279,6 +284,7 @@ impl Shard {
             }
         };
         let _stop_actor = StopOnDrop(actor.get_cell());
+
         let epoch = self.next_epoch();
         let session = Arc::new(Session::new(
             (term, node, epoch),
@@ -290,6 +296,7 @@ impl Shard {
         *self.machine.actions.lock() = Some(actions_tx);
         self.customers.set_session(Some(session.clone()));
         self.open.send_replace(true);
+
         let proposer = proposer::run(
             self.group.clone(),
             self.context.pending.clone(),
@@ -320,6 +327,7 @@ impl Shard {
                 }
             }
         };
+
         // Unlike `select!`, this polls only the parts that were woken.
         let mut parts: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
         parts.push(Box::pin(decision_loop::run(
@@ -343,6 +351,7 @@ impl Shard {
         parts.push(Box::pin(future_consent::run(&self, &session)));
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));
+
         inner_wakes::absorb(parts.next()).await;
         actor.get_status() >= ActorStatus::Stopping
     }

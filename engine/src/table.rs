@@ -44,6 +44,7 @@ pub fn table(
     let reads_signals =
         |column: &v1::TableColumn| matches!(column.kind, Some(Kind::Value(_) | Kind::Condition(_)));
     let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(reads_signals);
+
     // Create the reader lazily. Compiling its expressions is slow, and most requests are
     // incremental and find no changed customers.
     let mut reader: Option<Reader<'_>> = None;
@@ -56,6 +57,7 @@ pub fn table(
         let rows = &reader.rows;
         Ok((!rows.is_empty()).then(|| (Bytes::copy_from_slice(rows), rows.len())))
     };
+
     let Page { records, header } = page(replica, request, until, read)?;
     let (hashes, rows) = records.into_iter().unzip();
     Ok(v1::ShardTraces {
@@ -127,6 +129,7 @@ impl<'a> Reader<'a> {
                 &evicted
             }
         };
+
         let mut rest = packed_states(packed);
         while !rest.is_empty() {
             let state = wire::take_bytes(&mut rest).ok_or_else(|| Unreadable {
@@ -152,6 +155,7 @@ impl<'a> Reader<'a> {
         let Some(record) = record else {
             return Ok(());
         };
+
         let before = self.rows.len();
         let mut traced = sojourn_paths::steps(record.trace).zip(1..);
         // Before feature level 10, traces included broadcast enrolments, which reports leave out.
@@ -174,6 +178,7 @@ impl<'a> Reader<'a> {
                 row.write(&mut self.rows);
             }
         }
+
         if self.rows.len() == before && !record.is_needed {
             self.rows.truncate(start);
         }
@@ -189,6 +194,7 @@ impl<'a> Reader<'a> {
         self.signals.clear();
         self.executions.clear();
         let mut messages = Messages::default();
+
         let key = (record.identifier.as_bytes(), record.name.as_bytes());
         pass.decisions(taken, |decision| {
             let outline = Outline::read(decision)?;
@@ -207,6 +213,7 @@ impl<'a> Reader<'a> {
             }
             Ok(self.decision(taken.hash, decision, &outline)?)
         })?;
+
         self.signals.write(&mut self.rows);
         for event in messages.finish() {
             Row::Message(&event.encode_to_vec()).write(&mut self.rows);
@@ -230,6 +237,7 @@ impl<'a> Reader<'a> {
                 self.signals.add(name, outline.occurred, &self.values);
             }
         }
+
         if !self.wanted.stages {
             return Ok(());
         }
@@ -240,6 +248,7 @@ impl<'a> Reader<'a> {
             let id = xxhash_rust::xxh3::xxh3_64_with_seed(signal, outline.at.cast_unsigned());
             put_value(&mut self.values, SHARED, &format!("{id:x}"));
         }
+
         let decided = Decided {
             workspace: self.states.workspace,
             hash,

@@ -145,6 +145,7 @@ impl Made {
             counted: None,
             outcome: None,
         };
+
         Decision::decode(&decision.encode()).expect("a decision can be read again")
     }
 

@@ -137,6 +137,7 @@ impl<'a> Jwt<'a> {
             key.verify(self.signed, &self.signature).ok()
         };
         let point = || Some([vec![4], part("x")?, part("y")?].concat());
+
         match (self.algorithm(), key["kty"].as_str()?, key["crv"].as_str()) {
             ("RS256", "RSA", _) => rsa(&signature::RSA_PKCS1_2048_8192_SHA256),
             ("RS384", "RSA", _) => rsa(&signature::RSA_PKCS1_2048_8192_SHA384),

@@ -127,8 +127,8 @@ impl AccessState {
     pub fn verify(&self, secret: &str, now: i64) -> Result<&Arc<Credential>, Rejection> {
         let id = token::parse(secret)?;
         let hash = token::hash(secret);
-        let found = self.credential(id.as_str());
-        let found = found.filter(|found| hash[..].ct_eq(&found.sha256[..]).into());
+        let found =
+            self.credential(id.as_str()).filter(|found| hash[..].ct_eq(&found.sha256[..]).into());
         unexpired(id, found, now)
     }
 
@@ -224,6 +224,7 @@ impl AccessState {
             }
             all.push(departure);
         }
+
         for id in change.delete_principals {
             if let Some(at) = change.deleted_at {
                 self.keep_name(id, at);
@@ -240,6 +241,7 @@ impl AccessState {
             }
             self.profiles.retain(|_, profiles| !profiles.is_empty());
         }
+
         for principal in change.put_principals {
             self.remove_principal(principal.id);
             self.last_principal = self.last_principal.max(principal.id);
@@ -256,6 +258,7 @@ impl AccessState {
             let profiles = self.profiles.entry(profile.workspace.clone()).or_default();
             profiles.insert(profile.name.clone(), (permissions, Arc::new(profile)));
         }
+
         for used in change.uses {
             if let Some(credential) = self.credentials.get_mut(&used.id) {
                 let last = &mut Arc::make_mut(credential).last_used_at;

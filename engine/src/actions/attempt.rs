@@ -316,8 +316,9 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
     // Add the new address to the result. Otherwise the timeline would show only the address that
     // the email was created with.
-    if let (Some(sent), AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. }) =
-        (&readdressed, &mut result)
+    if let Some(sent) = &readdressed
+        && let AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. } =
+            &mut result
     {
         *detail = format!("{detail}{READDRESSED}{}", sent.action.to);
     }

@@ -125,6 +125,7 @@ impl Breaker {
         if self.state == BreakerState::Disabled {
             return;
         }
+
         match seen {
             EndpointHealth::Done | EndpointHealth::Declined => *self = Breaker::default(),
             EndpointHealth::Failing { error, rest } => {
@@ -135,6 +136,7 @@ impl Breaker {
                 if !enough(&self.webhooks) {
                     self.webhooks.insert(webhook);
                 }
+
                 let asked = !rest.is_zero();
                 let until = now + if asked { rest } else { pause };
                 self.state = match self.state {

@@ -85,11 +85,10 @@ impl Contacts {
         attempt: &Attempt,
     ) -> Result<Sent, String> {
         let policy = self.policy(context, &attempt.customer.workspace);
-        let (Some(policy), Some(name), Some(shard)) =
-            (policy, channel(&attempt.action), attempt.shard.clone())
-        else {
-            return Ok(Sent::new());
-        };
+        let Some(policy) = policy else { return Ok(Sent::new()) };
+        let Some(name) = channel(&attempt.action) else { return Ok(Sent::new()) };
+        let Some(shard) = attempt.shard.clone() else { return Ok(Sent::new()) };
+
         let now = shard.env.clock.now();
         let needed = counted(&policy, name, now);
         let Some(since) = needed.iter().map(|(_, since)| *since).min() else {
@@ -98,6 +97,7 @@ impl Contacts {
         if let Some(sent) = logged(&shard, &attempt.customer, &needed) {
             return Ok(sent);
         }
+
         let who = attempt.customer.clone();
         let executor = shard.env.executor.clone();
         match executor.blocking(move || sent_since(&shard, &who, since)).await {
@@ -139,9 +139,9 @@ impl Contacts {
         attempt: &Attempt,
         mut sent: Sent,
     ) -> Result<(), AttemptResult> {
-        let (Some(name), Some(shard)) = (channel(&attempt.action), &attempt.shard) else {
-            return Ok(());
-        };
+        let Some(name) = channel(&attempt.action) else { return Ok(()) };
+        let Some(shard) = &attempt.shard else { return Ok(()) };
+
         let position = position(shard, attempt).unwrap_or_default();
         let policy = match self.policy(context, &attempt.customer.workspace) {
             Some(policy) => policy,
@@ -149,6 +149,7 @@ impl Contacts {
             None if position.ahead.is_some() => Arc::default(),
             None => return Ok(()),
         };
+
         let now = shard.env.clock.now();
         let known = attempt.snapshot();
         let customer = known.as_ref().map(|known| &*known.customer);
@@ -168,6 +169,7 @@ impl Contacts {
                 !reserved.is_empty()
             });
         }
+
         for (id, reserved) in reservations.by_customer.get(&attempt.customer).into_iter().flatten()
         {
             // Prefer the recorded send time to the reservation's, because a slow relay accepts a
@@ -179,6 +181,7 @@ impl Contacts {
         // postpone sending until that date.
         let sent: Vec<(String, Time)> =
             sent.into_values().map(|(channel, at)| (channel, at.min(now))).collect();
+
         match policy.judge(name, &sent, position, now, zone.as_ref()).by(deadline, position) {
             Verdict::Send if policy.looks_back(name).is_none() => Ok(()),
             Verdict::Send => {
@@ -268,16 +271,19 @@ fn sent_since(
     let Some(known) = customer_of(&bucket, &who.workspace, &who.key) else {
         return Ok(Sent::new());
     };
+
     let view = shard.view();
     let space = view.workspace(&who.workspace);
     let mut journeys: HashMap<u64, Arc<Compiled>> = HashMap::new();
     let mut channels: HashMap<u64, String> = HashMap::new();
     let mut sent = Sent::new();
+
     read::records_while(&**shard, who.hash, known.first_index, |record| {
         let decision = Decision::decode(&record.bytes)?;
         if decision.customer != who.key || decision.workspace != *who.workspace {
             return Ok(true);
         }
+
         if let Cause::Link(stored::LinkStep { step: Some(Step::Adopt(adopt)), .. }) =
             &decision.cause
         {
@@ -308,6 +314,7 @@ fn sent_since(
                 journeys.extend(compiled.map(|c| (id(0), c)));
             }
         }
+
         for part in &decision.parts {
             let id = |number| {
                 send_log::message_id(&part.journey, part.instance.as_deref(), part.run, number)

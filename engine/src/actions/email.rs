@@ -126,6 +126,7 @@ pub(super) async fn run(
     let Some(relay) = current_relay() else {
         return skipped();
     };
+
     // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is
     // a mistake in the journey and only fails the action.
     let action = match EmailAction::read(&attempt.action) {
@@ -135,11 +136,13 @@ pub(super) async fn run(
         }
         Err(error) => return bounced(context, attempt, error, true).await,
     };
+
     let turn = relay.turn(&attempt.idempotency_key(), attempt.priority).await;
     // The settings may have changed while the message waited.
     let Some(relay) = current_relay() else {
         return skipped();
     };
+
     match deliver(context, attempt, &relay, action).await {
         Ok(Ok((detail, mut delivery))) => {
             relay.accepted(turn);
@@ -192,6 +195,7 @@ async fn deliver(
             message.accepted(reply)
         }));
     }
+
     // Connect before the final consent check, because connecting can be slow and the check must be
     // fresh.
     let connection = relay.connection().await?;
@@ -240,6 +244,7 @@ fn compose(
         Recipient::new(&known.customer, &known.execution, &journey.base, clock::wall())
             .staff(audience == Audience::Staff)
     });
+
     let hooks = context.endpoints.hooks();
     let reader = attempt.reader();
     let links = match (relay.public_url(), hooks.key()) {
@@ -260,6 +265,7 @@ fn compose(
             link: links::link_of(attempt, reader, about(attempt)),
         }),
     };
+
     let class = attempt.with_definition(|defined, customer| {
         action.decode_subject(&defined.body);
         match MessageClass::of(&attempt.key.journey, defined, customer) {
@@ -269,6 +275,7 @@ fn compose(
             class => class.word(),
         }
     });
+
     action
         .message(relay, &templates, to, links.as_ref())
         .and_then(|(email, omitted, rendered)| {

@@ -164,6 +164,7 @@ impl EndpointLimiter {
     pub fn state(&self, endpoint: &v1::Endpoint, wall: Time) -> v1::EndpointState {
         let mut inner = self.inner.lock();
         inner.know(endpoint);
+
         let now = Instant::now();
         let disabled = endpoint.disabled.as_ref();
         let (breaker, open_until) = match inner.breaker.state() {
@@ -177,10 +178,12 @@ impl EndpointLimiter {
                 (v1::Breaker::Open, Some(wall.0.saturating_add(left)))
             }
         };
+
         let failing = inner.breaker.failures() > 0;
         let since = failing.then(|| wall.0.saturating_sub(micros(inner.breaker.away(now))));
         let error = inner.breaker.error();
         let to_wall = |at| wall.0.saturating_sub(micros(now.saturating_duration_since(at)));
+
         v1::EndpointState {
             name: endpoint.name.clone(),
             breaker: breaker.into(),
@@ -301,6 +304,7 @@ impl Drop for Turn {
         let now = Instant::now();
         inner.running -= 1;
         inner.busy_since = (inner.running > 0).then_some(now);
+
         match seen {
             EndpointHealth::Done => {
                 inner.done += 1;
@@ -317,6 +321,7 @@ impl Drop for Turn {
                 inner.throttle.refund(now);
             }
         }
+
         let endpoint = &self.endpoint;
         let limit = or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
         let pause = or(endpoint.breaker_pause_ms, defaults::BREAKER_PAUSE_MS);

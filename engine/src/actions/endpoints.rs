@@ -261,8 +261,9 @@ impl Sender<'_> {
         }
         let view = self.all.catalog.newest();
         let space = view.workspace(self.workspace);
-        let found = space.and_then(|space| space.definitions.get(&self.endpoint.name));
-        let found = found.filter(|found| found.source == self.endpoint.definition);
+        let found = space
+            .and_then(|space| space.definitions.get(&self.endpoint.name))
+            .filter(|found| found.source == self.endpoint.definition);
         let why = "the endpoint's definition has just changed, or this node cannot read it";
         found.cloned().ok_or_else(|| why.to_owned())
     }

@@ -91,6 +91,7 @@ pub fn screen(
         let paused = Standing::Paused("paused: the workspace has been deleted");
         return Screened::new(Audience::System, paused);
     }
+
     // Pause outgoing actions until this node's catalog view has the journey. A view that old may
     // not know that the workspace is a sandbox, and would send for real.
     let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
@@ -101,6 +102,7 @@ pub fn screen(
     let Some(catalog) = space else {
         return Screened::new(Audience::System, Standing::Wanted);
     };
+
     let screen = Screen {
         catalog,
         customer,
@@ -113,6 +115,7 @@ pub fn screen(
         now: clock::wall(),
         resumed,
     };
+
     let broadcast =
         broadcast::of_journey(&execution.journey).and_then(|b| catalog.broadcasts.get(b));
     if let Some(why) = broadcast.and_then(|b| withdrawal(b, customer, execution, screen.now)) {
@@ -195,6 +198,7 @@ fn inquiry_of<'a>(
         Reader::Customer
     };
     let recipients = recipients::addresses(view, workspace, customer, action)?;
+
     let is_someone_else = |to: &&String| {
         if action.kind.goes_to(Destination::Relay) {
             reader == Reader::Other
@@ -205,6 +209,7 @@ fn inquiry_of<'a>(
     for to in recipients.iter().filter(is_someone_else) {
         context.endpoints.catalog_state().check_staff(workspace, to)?;
     }
+
     Ok(Inquiry {
         customer,
         audience,
@@ -243,10 +248,8 @@ async fn admit_with(
 
 /// Withdraws a broadcast's resend if the customer has opened the original while it waited.
 async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), AttemptResult> {
-    let (Some(name), Some(shard)) = (broadcast::of_journey(&attempt.key.journey), &attempt.shard)
-    else {
-        return Ok(());
-    };
+    let Some(name) = broadcast::of_journey(&attempt.key.journey) else { return Ok(()) };
+    let Some(shard) = &attempt.shard else { return Ok(()) };
     let view = shard.view();
     let workspace = &*attempt.customer.workspace;
     let Some(broadcast) = view.workspace_or_empty(workspace).broadcasts.get(name) else {
@@ -275,6 +278,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     if matches!(audience, Audience::Record | Audience::System) {
         return Ok(());
     }
+
     let inquiry = inquiry(context, attempt, &customer, audience)?;
     let authority = &context.authority;
     let with_topics = !inquiry.topics.is_empty();
@@ -286,6 +290,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     if let Some(objection) = inquiry.objection(&listing) {
         return Err(refused(&objection, audience));
     }
+
     // Errors in these list updates are ignored, because the check for the next message repeats
     // them.
     if !listing.inherited.is_empty() {
@@ -297,6 +302,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     for entry in inquiry.superseded(listing) {
         let _ = authority.lift(workspace, entry).await;
     }
+
     let (_, current) = screen_attempt(context, attempt)?;
     // Check again later if the customer was merged meanwhile, because the merged customer may have
     // left the topic.
@@ -348,9 +354,10 @@ fn screen_attempt(
 ) -> Result<(Audience, std::sync::Arc<Customer>), AttemptResult> {
     let known = attempt.snapshot().filter(|known| !known.is_frozen);
     let screened = known.as_ref().and_then(|known| screen_known(context, attempt, known));
-    let (Some(screened), Some(known)) = (screened, known) else {
+    let Some((screened, known)) = screened.zip(known) else {
         return Err(postpone("the customer is being merged, or the execution cannot be read"));
     };
+
     match screened.standing {
         Standing::Withdrawn(reason) => Err(AttemptResult::Skipped { reason }),
         _ if attempt.is_paused() => Err(AttemptResult::Deferred {

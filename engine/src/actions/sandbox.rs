@@ -65,6 +65,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<At
             ..CapturedRequest::default()
         }),
     };
+
     let captured = async {
         let request = CapturedRequest {
             kind: action.kind.word().to_owned(),

@@ -159,6 +159,7 @@ pub async fn run(
         // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
+
     let (replies, mut answered) = mpsc::unbounded_channel();
     let turns = Turns::new(runner.turns());
     let blocked = blocked::Blocked::new(context.env.clock.now());
@@ -191,6 +192,7 @@ pub async fn run(
         turns,
         parked: quota::Parked::new(),
     };
+
     // If this node owned the shard before, clear its stale work board and resubmit any results that
     // were never committed.
     scheduler.board.clear();
@@ -200,6 +202,7 @@ pub async fn run(
     if !bugs::has(bugs::Bug::ForgottenTimers) {
         scheduler.scan();
     }
+
     let mut batch = Vec::new();
     let mut answers = Vec::new();
     let turn_ended = scheduler.turns.ended();
@@ -208,6 +211,7 @@ pub async fn run(
     // Declared outside the loop, because recreating this future would lose the shard's place in the
     // semaphore's queue.
     let mut turn = std::pin::pin!(Fuse::terminated());
+
     loop {
         let next_claim = scheduler.check_claims();
         let has_more = scheduler.work();
@@ -219,11 +223,13 @@ pub async fn run(
             let next = scheduler.until_next();
             scheduler.turns.left().map_or(next, |left| left.min(next))
         };
+
         if turn.is_terminated()
             && let Some(next) = scheduler.turns.next(scheduler.customers.node_in_flight())
         {
             turn.set(next.fuse());
         }
+
         tokio::select! {
             Ok(permit) = &mut turn => scheduler.turns.begin(permit),
             () = turn_ended.notified() => {}
@@ -337,10 +343,12 @@ impl Scheduler {
             self.is_held = false;
             self.scan();
         }
+
         self.unpark(now);
         self.take_back(now);
         let mut budget = EXAMINED_AT_ONCE;
         self.fill(now, &mut budget);
+
         // The executions of resumed journeys use at most half of the in-flight limit, so that
         // timers keep firing.
         while self.sent.len() < PACE / 2 {
@@ -353,6 +361,7 @@ impl Scheduler {
                 self.start(ours.0, ours.1, next, input, true);
             }
         }
+
         while budget > 0 && self.sent.len() < PACE {
             let due = self.due.first().filter(|(due, _)| *due <= now);
             let Some((_, hash)) = due else {
@@ -366,6 +375,7 @@ impl Scheduler {
             self.note(hash, next);
             budget -= 1;
         }
+
         self.turns.rest();
         budget == 0
     }
@@ -421,11 +431,15 @@ impl Scheduler {
             return;
         };
         self.lag.answered(token, reply, &self.context);
+
         let hash = sent.customer.hash;
         let ours = (sent.customer, sent.key);
-        if let (Some(result), Reply::Link(_) | Reply::NotFound(_)) = (sent.forward, reply) {
+        if let Some(result) = sent.forward
+            && let Reply::Link(_) | Reply::NotFound(_) = reply
+        {
             return self.forward(ours, result);
         }
+
         // A receipt with a log position proves that the execution changed, so the customer need not
         // be unpacked.
         let changed = matches!(reply, Reply::Receipt(receipt) if receipt.position.is_some())
@@ -442,41 +456,48 @@ impl Scheduler {
                 self.busy.remove(&ours);
             }
         }
+
         if !changed && !sent.once {
-            // The input could not be decided, perhaps because its version does not compile or the
-            // shard is closing.
-            let word = match reply {
-                Reply::Receipt(_) => "nothing to decide",
-                Reply::Refused(why) | Reply::NotFound(why) => why,
-                Reply::Unknown(why) | Reply::Internal(why) => why,
-                Reply::Error(error) => &error.message,
-                Reply::Link(_) => "the customer is being merged",
-                Reply::NotOwner | Reply::Overloaded { .. } => "the shard is busy or closing",
-            };
-            tracing::debug!(
-                shard = self.context.shard,
-                journey = ours.1.journey,
-                word,
-                "left for later"
-            );
-            let now = self.context.env.clock.now();
-            if self.left_alone.len() >= LEFT_ALONE {
-                self.left_alone.retain(|_, left| left.until > now);
-            }
-            // Retry sooner after a transient failure, and end the wait as soon as the execution
-            // changes: a proposal that timed out may still be applied, and the work after it must
-            // not be delayed.
-            let passes = matches!(
-                reply,
-                Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
-            );
-            let left = LeftAlone {
-                until: now.plus(if passes { SOON } else { LATER }),
-                unless_not: passes.then_some(sent.next),
-            };
-            self.left_alone.insert(ours, left);
+            self.back_off(ours, sent.next, reply);
         }
         self.look(hash);
+    }
+
+    /// Delays the next try of an input that could not be decided, perhaps because its version does not
+    /// compile or the shard is closing.
+    fn back_off(&mut self, execution: (CustomerKey, ExecutionKey), next_event: u64, reply: &Reply) {
+        let word = match reply {
+            Reply::Receipt(_) => "nothing to decide",
+            Reply::Refused(why) | Reply::NotFound(why) => why,
+            Reply::Unknown(why) | Reply::Internal(why) => why,
+            Reply::Error(error) => &error.message,
+            Reply::Link(_) => "the customer is being merged",
+            Reply::NotOwner | Reply::Overloaded { .. } => "the shard is busy or closing",
+        };
+        tracing::debug!(
+            shard = self.context.shard,
+            journey = execution.1.journey,
+            word,
+            "left for later"
+        );
+
+        let now = self.context.env.clock.now();
+        if self.left_alone.len() >= LEFT_ALONE {
+            self.left_alone.retain(|_, left| left.until > now);
+        }
+
+        // Retry sooner after a transient failure, and end the wait as soon as the execution
+        // changes: a proposal that timed out may still be applied, and the work after it must
+        // not be delayed.
+        let is_transient = matches!(
+            reply,
+            Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
+        );
+        let delay = LeftAlone {
+            until: now.plus(if is_transient { SOON } else { LATER }),
+            unless_not: is_transient.then_some(next_event),
+        };
+        self.left_alone.insert(execution, delay);
     }
 
     /// Returns a number that changes whenever an input takes effect: the execution's next event

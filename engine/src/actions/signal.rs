@@ -66,6 +66,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     let Some(sender) = attempt.snapshot() else {
         return postpone("the customer has just been merged or erased".to_owned());
     };
+
     let is_own = recipient(attempt).is_ok_and(|to| to == attempt.customer.key);
     let known_since = if is_own { attempt.known_since() } else { sender.execution.started.at };
     let mut reply = send(context, attempt, known_since).await;
@@ -76,6 +77,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
             Err(error) => return postpone(error),
         }
     }
+
     match reply {
         _ if met_erasure(&reply) => {
             AttemptResult::Skipped { reason: "the recipient has been erased".to_owned() }
@@ -104,7 +106,10 @@ async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
     let reads_signal = attempt.with_definition(|action, _| {
         action.to.iter().flat_map(|to| to.expressions()).any(|expression| expression.uses("signal"))
     });
-    let (Some(true), Some(shard)) = (reads_signal, attempt.shard.clone()) else {
+    if reads_signal != Some(true) {
+        return Ok(None);
+    }
+    let Some(shard) = attempt.shard.clone() else {
         return Ok(None);
     };
     let hash = attempt.customer.hash;
@@ -182,6 +187,7 @@ async fn deliver(
     let backoff = Backoff::new(NOTIFY_ATTEMPTS, 200, 5_000);
     let start = Instant::now();
     let mut rejections = 0;
+
     for n in 1..u32::MAX {
         let Ok((customer, input)) = Input::signal(&workspace, signal.clone()) else {
             break;
@@ -198,6 +204,7 @@ async fn deliver(
         }
         tokio::time::sleep(backoff.pause(n, Duration::ZERO)).await;
     }
+
     tracing::warn!(kind = signal.r#type, journey, "gave up sending a signal");
     false
 }

@@ -34,6 +34,7 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     } else {
         secret.lines().map(str::trim).filter(|line| !line.is_empty()).collect()
     };
+
     let mut keys = Vec::new();
     match several.len() {
         0 | 1 => return keys_of_one(secret),
@@ -49,6 +50,7 @@ pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
         }
         _ => {}
     }
+
     if !standard {
         keys.push(secret.as_bytes().to_vec());
     }

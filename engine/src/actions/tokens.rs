@@ -104,7 +104,8 @@ impl TokenCache {
                     expires_at,
                 });
                 self.refresh_token = issued.refresh_token.or(self.refresh_token.take());
-                (self.failure, self.pause) = (None, Duration::ZERO);
+                self.failure = None;
+                self.pause = Duration::ZERO;
                 Ok(issued.access_token)
             }
             Err(error) => {

@@ -92,10 +92,12 @@ pub(super) async fn run(
     if let Err(not_sent) = gate::admit(context, attempt).await {
         return not_sent;
     }
+
     turn.attempts(xxhash_rust::xxh3::xxh3_64(attempt.idempotency_key().as_bytes()));
     let endpoint = turn.endpoint().clone();
     let backoff = Backoff::of(&endpoint);
     let sender = endpoints.sender(workspace, &endpoint);
+
     match Box::pin(send(context, sender, attempt, body)).await {
         Ok(result) => {
             turn.ended(EndpointHealth::Done);
@@ -109,6 +111,7 @@ pub(super) async fn run(
             }
             let took_effect = seen == EndpointHealth::Done;
             turn.ended(seen);
+
             if !took_effect && endpoints.was_put_since(workspace, &endpoint) {
                 // The endpoint has been saved again since, so this failure neither counts nor
                 // delays the retry.
@@ -254,6 +257,7 @@ mod tests {
             | EndpointHealth::Gone { .. }
             | EndpointHealth::Unsent => None,
         };
+
         for (status, counts, all_rest) in [
             (S::TOO_MANY_REQUESTS, false, Some(minute)),
             (S::SERVICE_UNAVAILABLE, false, Some(minute)),
@@ -269,6 +273,7 @@ mod tests {
             assert_eq!((failed.counts, failed.rest), (counts, minute), "{status}");
             assert_eq!(rests(&failed.seen), all_rest, "{status}");
         }
+
         let gone = of(S::GONE);
         assert!(matches!(gone.seen, EndpointHealth::Gone { .. }));
     }

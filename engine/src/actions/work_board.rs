@@ -209,6 +209,7 @@ impl WorkBoard {
         if self.customers.load(Ordering::Relaxed) == 0 {
             return taken;
         }
+
         let mut inner = self.inner.lock();
         for name in names {
             let queue: CallQueue = (workspace.into(), name.clone());

@@ -20,17 +20,20 @@ pub(super) fn rows(
 ) -> Vec<AuditRow> {
     let is_new_session =
         |c: &&Credential| kind(c) == "session" && state.credential(&c.id).is_none();
-    if let (0, Some(session)) =
-        (start.principal, change.put_credentials.iter().find(is_new_session))
+    if start.principal == 0
+        && let Some(session) = change.put_credentials.iter().find(is_new_session)
     {
         // Attribute a login to the person who owns the new session.
-        (start.principal, start.via) = (session.principal, "session".to_owned());
+        start.principal = session.principal;
+        start.via = "session".to_owned();
         start.credential.clone_from(&session.id);
     }
+
     let mut rows = Rows { start, rows: Vec::new() };
     if change.guard {
         rows.add("", "cluster", "").detail("access control enabled");
     }
+
     let principal = |id: u64| state.principal(id).map(|found| &**found);
     for new in &change.put_principals {
         rows.principal(principal(new.id), Some(new));
@@ -38,6 +41,7 @@ pub(super) fn rows(
     for id in &change.delete_principals {
         rows.principal(principal(*id), None);
     }
+
     let holder = |id: u64| change.put_principals.iter().find(|p| p.id == id).or(principal(id));
     for new in &change.put_credentials {
         let old = state.credential(&new.id).map(|found| &**found);
@@ -48,6 +52,7 @@ pub(super) fn rows(
     for old in deleted.filter(|old| expiry(old).is_none_or(|at| at > now)) {
         rows.credential(Some(old), None, holder(old.principal));
     }
+
     for new in &change.put_profiles {
         let is_same = |p: &&Profile| p.workspace == new.workspace && p.name == new.name;
         let old = state.custom_profiles().map(|found| &**found).find(is_same);
@@ -57,6 +62,7 @@ pub(super) fn rows(
     for old in &change.delete_profiles {
         rows.add(&old.workspace, "profile", &old.name).detail("deleted");
     }
+
     if let Some(logins) = &change.logins {
         if let Some(new) = logins.policy.filter(|new| *new != state.login_policy()) {
             let detail = format!(
@@ -71,6 +77,7 @@ pub(super) fn rows(
                 .compare(Some(&state.login_policy()), Some(&new))
                 .detail(detail);
         }
+
         let old = &state.logins.providers;
         let new = &logins.providers;
         let names: BTreeSet<&str> = old.iter().chain(new).map(|p| p.name.as_str()).collect();
@@ -81,6 +88,7 @@ pub(super) fn rows(
             }
         }
     }
+
     let mut rows: Vec<_> = rows.rows.into_iter().map(|row| row.0).collect();
     if let omitted @ 1.. = rows.len().saturating_sub(ROWS_MAX) {
         rows.truncate(ROWS_MAX);
@@ -138,6 +146,7 @@ impl Rows {
                 self.about(principal, None).detail(detail).0.fields = fields;
             }
         }
+
         // Changed grants get one row per workspace, so that no workspace's audit trail reveals
         // another's grants.
         let grants = old.into_iter().chain(new).flat_map(|p| &p.grants);

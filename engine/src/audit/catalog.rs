@@ -141,8 +141,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         }
         Change::Hook(hook) => {
             let decode = |h: &stored::CatalogHook| decoded::<v1::Hook>(&h.hook);
-            let old = state.hooks.get(&hook.workspace, &hook.name);
-            let old = old.map(|old| decode(old));
+            let old = state.hooks.get(&hook.workspace, &hook.name).map(|old| decode(old));
             let new = hook.save.as_ref().map(decode);
             row.object(&hook.workspace, "hook", &hook.name).compare(old.as_ref(), new.as_ref())
         }
@@ -185,8 +184,10 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             .detail(text.save.as_ref().map_or("off", |saved| saved.text.as_str())),
         Change::Audience(text) => row.text("audience", text),
         Change::EventStream(change) => {
-            let old = state.event_streams.get(&change.workspace, &change.name);
-            let old = old.and_then(|old| old.settings.as_ref());
+            let old = state
+                .event_streams
+                .get(&change.workspace, &change.name)
+                .and_then(|old| old.settings.as_ref());
             let new = change.save.as_ref().and_then(|new| new.settings.as_ref());
             row.object(&change.workspace, "event stream", &change.name).compare(old, new)
         }
@@ -213,8 +214,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
                 .compare(Some(&old.unwrap_or_default()), change.settings.as_ref())
         }
         Change::Identity(new) => {
-            let old = state.identities.get(&new.workspace);
-            let old = old.and_then(|old| old.settings.as_ref());
+            let old = state.identities.get(&new.workspace).and_then(|old| old.settings.as_ref());
             row.object(&new.workspace, "identity settings", "").compare(old, new.settings.as_ref())
         }
         Change::Workspace(change) => {

@@ -28,6 +28,7 @@ pub fn read(
         Some(from) => before = before.min(from),
         None => {}
     }
+
     let mut response = ReadChainResponse::default();
     let mut examined = 0;
     history.audit_while(shard, (after, before), request.oldest_first, |record| {
@@ -35,6 +36,7 @@ pub fn read(
             response.more = true;
             return false;
         }
+
         examined += 1;
         let row = record.row.unwrap_or_default();
         response.scanned = Some(position(&row));

@@ -24,6 +24,7 @@ pub(crate) fn row(
             .and_then(|merge| merge.key.clone())
             .map(|found| pseudonym_text(key, workspace, &identifier_from(found)))
     };
+
     let mut row = AuditRow {
         workspace: workspace.clone(),
         object_type: "customer".to_owned(),
@@ -52,6 +53,7 @@ pub(crate) fn row(
         },
         _ => {}
     }
+
     stamp(&mut row, decision.at.0, history);
     Some(Box::new(row))
 }

@@ -78,6 +78,7 @@ pub async fn mark_catalog(
 ) -> Result<(v1::MarkBackupResponse, Pages), String> {
     let at = confirmed_time()?;
     let confirmed = catalog.group().read_index(until).await.map_err(|e| e.to_string())?;
+
     let stored = catalog.state().to_parts();
     // Read the index after the state, so that no revision in the state is higher.
     let applied = catalog.group().figures().applied_index;
@@ -86,9 +87,11 @@ pub async fn mark_catalog(
         tokio::task::spawn_blocking(move || (stored.hash(), stored.encode(PAGE_BYTES)))
             .await
             .map_err(|e| e.to_string())?;
+
     let mut rows = catalog.history().give_catalog_audit(last_row).map_err(|e| e.to_string())?;
     let rows = std::iter::from_fn(move || rows.next_piece().transpose())
         .map(|piece| Ok(Part::CatalogAudit(piece?.into())));
+
     let answer = v1::MarkBackupResponse {
         feature_level: catalog.level().get(),
         keep_days: 0,
@@ -99,6 +102,7 @@ pub async fn mark_catalog(
         at,
         history_up_to: 0,
     };
+
     let discarded = Feature::Recording
         .is_available_at(answer.feature_level)
         .then(|| Ok(Part::Discarded(discarded.encode_to_vec().into())));

@@ -49,6 +49,7 @@ impl<'a> Restore<'a> {
         let id = RecordId::of(workspace, &key);
         let (machine, position) = self.shard(id);
         let mut state = machine.state.lock();
+
         self.steps += 1;
         let decision = Decision {
             // No leadership has epoch 0, so this ID cannot collide with an owner's decision.
@@ -77,6 +78,7 @@ impl<'a> Restore<'a> {
             counted: None,
             outcome: None,
         };
+
         let index = position.index + 1;
         let bytes = decision.encode();
         apply(&mut state, index, self.steps, &decision, &bytes).map_err(|e| e.to_string())

@@ -43,6 +43,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
                 ..Default::default()
             }
         });
+
     let journeys =
         state.journeys.values().filter(|j| state_from(j.state) != JourneyState::Active).map(
             |journey| SetJourneyState {
@@ -64,6 +65,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
     for hook in &mut hooks {
         hook.hook.clear();
     }
+
     let mut stops = Stops {
         pauses: pauses.chain(deleted).collect(),
         journeys: journeys.collect(),
@@ -103,7 +105,8 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
             }
             Some(later) if later.generation == hook.generation => {}
             Some(later) => {
-                (hook.generation, hook.old_until) = (later.generation, later.old_until);
+                hook.generation = later.generation;
+                hook.old_until = later.old_until;
                 info.carried.push(format!("{subject} has a new URL"));
             }
         }
@@ -142,6 +145,7 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
             carried.push(format!("sending was paused in {}", describe(&later.workspace)));
         }
     }
+
     for journey in catalog.journeys.iter_mut().filter(|j| !j.deleted) {
         let is_running =
             matches!(state_from(journey.state), JourneyState::Active | JourneyState::Draining);
@@ -161,13 +165,15 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
             };
             // Always restore a stopped journey as paused. Any other mode would refuse resent
             // entries from before it was deactivated.
-            (journey.state, journey.entries_wait) = (v1::JourneyState::Held as u32, true);
+            journey.state = v1::JourneyState::Held as u32;
+            journey.entries_wait = true;
             carried.push(format!(
                 "journey {} in workspace {} was {what}, so its signals and entries wait",
                 later.journey, later.workspace
             ));
         }
     }
+
     for stream in catalog.event_streams.iter_mut().filter(|s| !s.paused) {
         stream.paused = !stops
             .event_streams
@@ -189,6 +195,7 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
     if known.is_some_and(|place| all[place].ended_at.is_some()) {
         return None;
     }
+
     let (what, note) = match (later.ended_at, later.batch) {
         (Some(_), _) => (
             "has ended, and will not be sent again",
@@ -205,6 +212,7 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
         (None, 0) => return None,
     };
     let text = format!("broadcast {} in workspace {} {what}", later.name, later.workspace);
+
     // Keep the backup's batch number and drop the later counts, because the restored shards know
     // nothing of later progress.
     let batch = known.map_or(0, |place| all.remove(place).batch);

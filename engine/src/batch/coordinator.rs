@@ -137,6 +137,7 @@ async fn attempt(
     }
     batch.attempt += 1;
     let batch = &*batch;
+
     let may_merge = |state: &CatalogState| {
         state.identities.contains_key(&batch.workspace)
             && enrolment(batch).is_none()
@@ -151,6 +152,7 @@ async fn attempt(
         }
         before = answers?;
     }
+
     let list = Step::List(MakeBatchList {
         attempt: batch.attempt,
         paused,
@@ -161,6 +163,7 @@ async fn attempt(
     if compared.any(|(before, list)| !list.too_many && before.merge_steps != list.merge_steps) {
         return Err("customers were merged during the listing, so it is being repeated".into());
     }
+
     let total: u64 = lists.iter().map(|list| list.total).sum();
     let failure = if total > limits::BATCH_EXECUTIONS && enrolment(batch).is_none() {
         Some(format!(
@@ -172,43 +175,49 @@ async fn attempt(
         let text = "a shard's lists would have too many executions; let other batches finish, cancel them or select fewer, then try again";
         is_full.then(|| text.to_owned())
     };
+
     // Release the lock before deduplicating addresses, which can take minutes, so that other
     // batches can be listed meanwhile.
     drop(turn);
     if failure.is_none() && enrolment_failure(batch, &cluster.catalog(), total).is_none() {
-        for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
-            for page in choices.chunks(CHOICES_PAGE) {
-                let attempt = batch.attempt;
-                let records = page.to_vec();
-                let request = BatchRequest {
-                    shard,
-                    batch: number,
-                    step: Some(Step::Duplicates(BatchDuplicates { attempt, records })),
-                };
-                cluster.ask(request, limits::DEADLINE).await?;
-            }
-        }
+        send_duplicates(cluster, batch).await?;
     }
+
     let now = cluster.now();
-    let seal = |batch: &mut CatalogBatch, state: &CatalogState| match enrolment_failure(
-        batch, state, total,
-    )
-    .or_else(|| failure.clone())
-    {
-        Some(why) => {
-            end(batch, BatchState::Failed, now);
-            batch.note = why;
-        }
-        // Identity linking was turned on during this attempt, which did not pause merges. Leave the
-        // batch in `Listing`, so that it is listed again.
-        None if may_merge(state) && !paused => {}
-        None => {
-            batch.set_state(BatchState::Running);
-            batch.total = Some(total);
-            batch.note.clear();
+    let seal = |batch: &mut CatalogBatch, state: &CatalogState| {
+        let failure = enrolment_failure(batch, state, total).or_else(|| failure.clone());
+        match failure {
+            Some(why) => {
+                end(batch, BatchState::Failed, now);
+                batch.note = why;
+            }
+            // Identity linking was turned on during this attempt, which did not pause merges. Leave the
+            // batch in `Listing`, so that it is listed again.
+            None if may_merge(state) && !paused => {}
+            None => {
+                batch.set_state(BatchState::Running);
+                batch.total = Some(total);
+                batch.note.clear();
+            }
         }
     };
     change(cluster, batch, seal).await.map(drop)
+}
+
+/// Deduplicates the batch's addresses, and sends each shard its part of the result in pages.
+async fn send_duplicates(cluster: &dyn Cluster, batch: &CatalogBatch) -> Result<(), String> {
+    for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
+        for page in choices.chunks(CHOICES_PAGE) {
+            let duplicates = BatchDuplicates { attempt: batch.attempt, records: page.to_vec() };
+            let request = BatchRequest {
+                shard,
+                batch: batch.number,
+                step: Some(Step::Duplicates(duplicates)),
+            };
+            cluster.ask(request, limits::DEADLINE).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Why a batch must not enrol the members that it has listed.
@@ -247,6 +256,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
         .map(|batch| (batch, Vec::new()))
         .collect();
     let is_at_work = !finished.is_empty();
+
     for shard in 0..cluster.shards() {
         if finished.is_empty() {
             break;
@@ -265,6 +275,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
             list.is_some_and(|list| list.pending == 0)
         });
     }
+
     for (batch, reasons) in finished {
         let (counts, reasons) = super::summarise(&reasons);
         let now = cluster.now();

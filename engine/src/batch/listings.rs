@@ -39,8 +39,8 @@ impl Listings {
         revision: u64,
         scan: impl FnOnce(u64, &mut Vec<u64>) -> Result<Option<u64>, String>,
     ) -> Result<Option<Vec<u64>>, String> {
-        let slot = self.0.lock().entry(batch).or_default().clone();
-        let mut slot = slot.lock();
+        let shared = self.0.lock().entry(batch).or_default().clone();
+        let mut slot = shared.lock();
         slot.take_if(|old| old.revision != revision || old.used.elapsed() > STALE_AFTER);
         let listing = slot.get_or_insert_with(|| Listing {
             revision,

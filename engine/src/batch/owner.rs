@@ -37,6 +37,7 @@ pub async fn answer(
     let context = &shard.context;
     let batch = request.batch;
     let mut answer = BatchAnswer::default();
+
     match request.step.as_ref().ok_or("the request is unknown")? {
         Step::Ready(_) => {
             wait_for_batch(context, batch, until).await?;
@@ -143,10 +144,12 @@ async fn make_list(
     if wanted.paused {
         context.merges.resume();
     }
+
     let entries = {
         let _turn = scans.acquire().await;
         select(shard, batch, snapshot, &wanted.moving, until).await?
     };
+
     let is_enrolment = context.view().batches.get(batch).and_then(enrolment).is_some();
     let head = stored::BatchListHead {
         attempt: wanted.attempt,
@@ -162,6 +165,7 @@ async fn make_list(
             ..BatchAnswer::default()
         });
     }
+
     // An empty list has one empty page.
     for start in (0..entries.len().max(1)).step_by(PAGE_ENTRIES) {
         let page = stored::BatchPage {
@@ -171,6 +175,7 @@ async fn make_list(
         };
         commit(shard, batch, batch_step::Step::Page(page)).await?;
     }
+
     // Answer from the committed list rather than from this scan. If the request was repeated, only
     // the first scan's pages were applied.
     match context.state.lock().batches.get(batch) {
@@ -199,6 +204,7 @@ async fn select(
     // the same input, so the execution is listed under only one of them.
     let holders: HashMap<ExecutionId, u64> =
         moving.iter().filter_map(|one| Some((one.execution.parse().ok()?, one.record))).collect();
+
     let scan = move || {
         if let Operation::Enrol(enrol) = &selection.operation {
             // Stop before the deadline, so that the coordinator gets "still being listed" for the
@@ -209,6 +215,7 @@ async fn select(
             let recipients = Recipients::of_batch(view.workspace_or_empty(space), enrol);
             return members::list(&context, batch, (space, recipients), until);
         }
+
         let mut entries = Vec::new();
         let is_late = || Instant::now() >= until;
         let finished = selection.scan(&context, snapshot, is_late, |entry, _| {
@@ -238,6 +245,7 @@ fn results(
     let (Some(batch), Some(list)) = (view.batches.get(number), list) else {
         return Err("it no longer has the batch's results".to_owned());
     };
+
     let mut answer = BatchAnswer::default();
     let from = wanted.from.min(list.head.total) as usize;
     for (index, entry) in (from..).zip(list.entries(from)) {
@@ -249,6 +257,7 @@ fn results(
             answer.next = Some(index as u64);
             break;
         }
+
         let (bucket, _) = read::bucket(context, entry.record).map_err(|e| e.to_string())?;
         let record = bucket.iter().find(|c| c.workspace == batch.workspace);
         // If the customer was erased after the batch was created and has since returned, don't

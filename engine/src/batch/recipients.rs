@@ -84,11 +84,12 @@ impl<'a> Recipients<'a> {
     }
 
     pub(crate) fn is_member(self, customer: &Customer, now: Time) -> bool {
-        match self.everyone {
+        if self.everyone {
             // "Everyone" requires an email address, because anonymous visitors can far outnumber
             // reachable customers.
-            true => customer.address(EMAIL).is_some(),
-            false => customer.audiences.is_member(Key::of(self.audience), now),
+            customer.address(EMAIL).is_some()
+        } else {
+            customer.audiences.is_member(Key::of(self.audience), now)
         }
     }
 

@@ -15,11 +15,13 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<Catalog
     // customers that it processed would look as if the new batch had processed them too.
     let listed = shards.iter().flat_map(Lists::iter);
     stored.last = listed.map(|(batch, _)| batch).fold(stored.last, u64::max);
+
     for batch in stored.batches.iter_mut().filter(|b| !b.results_dropped) {
         let pending = pending(batch, shards);
         if has_ended(batch) && pending == Some(0) {
             continue;
         }
+
         let was_cancelled = matches!(batch.state(), BatchState::Cancelling | BatchState::Cancelled);
         if was_cancelled && pending.is_none() {
             batch.set_state(BatchState::Cancelled);
@@ -27,7 +29,9 @@ pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<Catalog
             batch.results_dropped = true;
             continue;
         }
-        (batch.ended_at, batch.counts) = (None, None);
+
+        batch.ended_at = None;
+        batch.counts = None;
         batch.reasons.clear();
         if was_cancelled {
             batch.set_state(BatchState::Cancelling);

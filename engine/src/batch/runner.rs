@@ -225,6 +225,7 @@ async fn send(
         batch: batch.number,
         execution: entry.execution.to_string(),
     }))));
+
     let mut moved_to = None;
     let mut pauses = Pauses::up_to(LONGEST_PAUSE);
     while wait_unless_changed(shard, batch, at).await {
@@ -247,6 +248,7 @@ async fn send(
             }
             _ => {}
         }
+
         pauses.wait().await;
         at = Instant::now();
     }
@@ -259,6 +261,7 @@ async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc
     if shard.history_full() {
         return Reply::Link(Answer::Busy);
     }
+
     let here = shard.context.state.lock().here(hash);
     let bucket = match here {
         Ok(Some(bucket)) => bucket,
@@ -276,6 +279,7 @@ async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc
     let Some(known) = bucket.iter().find(|known| known.workspace == workspace) else {
         return Reply::Link(Answer::Skipped("its customer was erased".to_owned()));
     };
+
     let record = CustomerKey::new(workspace, known.customer.key.clone());
     let (tx, reply) = oneshot::channel();
     let customers = &shard.customers;

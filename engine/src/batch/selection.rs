@@ -96,8 +96,8 @@ impl Selection {
     /// # Errors
     /// This build cannot read the operation or the filter.
     pub fn new(batch: &CatalogBatch) -> Result<Selection, String> {
-        let operation = batch.operation.clone().and_then(|o| o.operation);
-        let operation = operation.ok_or("its operation is unknown")?;
+        let operation =
+            batch.operation.clone().and_then(|o| o.operation).ok_or("its operation is unknown")?;
         let wire = batch.filter.clone().unwrap_or_default();
         let condition = match wire.r#where.trim() {
             "" => None,
@@ -146,6 +146,7 @@ impl Selection {
             }
             _ => {}
         }
+
         let mut identifiers = customer.owned().chain(&customer.identifiers);
         let is_named = |i| self.customers.contains(&customer_hash(&self.workspace, i));
         let matches = self.criteria.execution(e)

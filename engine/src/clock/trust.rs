@@ -175,7 +175,9 @@ impl Trust {
             // The lease has ended, so as after a reboot, the node knows only a lower bound on the
             // time.
             self.offset -= gap;
-            (self.has_started, self.is_continuous, self.jump) = (false, false, None);
+            self.has_started = false;
+            self.is_continuous = false;
+            self.jump = None;
         }
         self.leased_at = (quorum.start > 1).then_some(now.steady);
         if self.has_started {
@@ -261,7 +263,8 @@ impl Trust {
             // Once a jump has been undone, repeating it is as implausible as the first time.
             self.previous = (!self.is_correction(offset)).then_some(self.offset);
         }
-        (self.offset, self.jump) = (offset, None);
+        self.offset = offset;
+        self.jump = None;
     }
 }
 

@@ -26,6 +26,7 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
     let values = |map: &BTreeMap<String, sojourn_journey::data::value::Value>| {
         map.iter().map(|(k, v)| (k.clone(), value_to(v))).collect()
     };
+
     v1::Execution {
         id: id.to_string(),
         journey: e.journey.clone(),
@@ -137,6 +138,7 @@ pub fn why_to(
             e.journey, why.text
         ),
     };
+
     v1::WhyResponse {
         execution: Some(execution_to(workspace, e, journey)),
         position: None,
@@ -179,6 +181,7 @@ fn way_to(way: &Way) -> v1::Way {
         }
     }
     conditions.extend(way.parts.iter().map(condition_to));
+
     v1::Way {
         stays: way.stays,
         place: way.place.clone(),

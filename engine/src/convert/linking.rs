@@ -256,6 +256,7 @@ pub fn answer_to(answer: Answer) -> stored::RecordAnswer {
         to.packed = packed_to(found.customer, Vec::new(), found.last_at);
         to.revision = found.revision;
     };
+
     let kind = match answer {
         Answer::Busy => Kind::Busy,
         Answer::Yes => Kind::Yes,
@@ -338,6 +339,7 @@ pub fn result_to(
         AttemptResult::Failed { error } => (Kind::Failed, error, 0),
         AttemptResult::Skipped { reason } => (Kind::Skipped, reason, 0),
     };
+
     stored::ForwardedResult {
         execution: execution.to_string(),
         action,

@@ -42,8 +42,7 @@ fn departure_from(departure: &stored::AudienceDeparture) -> Option<Departure> {
 }
 
 fn flags(entry: &Membership) -> u8 {
-    let cause = CAUSES.iter().position(|cause| *cause == entry.cause);
-    let cause = cause.unwrap_or_default() as u8;
+    let cause = CAUSES.iter().position(|cause| *cause == entry.cause).unwrap_or_default() as u8;
     (u8::from(entry.member) * MEMBER) | (u8::from(entry.announced) * ANNOUNCED) | (cause << 4)
 }
 
@@ -60,6 +59,7 @@ pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
         local: date.local.map(|time| time.0),
         schedule: date.schedule,
     });
+
     stored::Memberships {
         definitions: record.definitions,
         position: record.position,
@@ -103,6 +103,7 @@ pub fn memberships_from(from: stored::Memberships) -> Result<Memberships, Unread
         local: date.local.map(Time),
         schedule: date.schedule,
     });
+
     Ok(Memberships::from(Record {
         definitions: from.definitions,
         position: from.position,

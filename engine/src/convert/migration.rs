@@ -74,20 +74,19 @@ pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unre
             value: value_from(need(note.value, "the value of a note")?)?,
         })
     };
-    let timers = event.timers.into_iter();
-    let notes = event.notes.into_iter();
+
     Ok(Migrated {
         from_version: event.from_version,
         version: event.version,
         from_stage: event.from_stage,
         stage: event.stage,
         by: by_from(need(event.by, "the author of a migration")?),
-        timers: timers.map(timer_from).collect::<Result<_, _>>()?,
+        timers: event.timers.into_iter().map(timer_from).collect::<Result<_, _>>()?,
         patterns: event.patterns.into_iter().map(pattern_from).collect(),
         stages: event.stages,
         repeats: event.repeats,
         actions: event.actions.into_iter().map(action).collect::<Result<_, _>>()?,
-        notes: notes.map(note).collect::<Result<_, _>>()?,
+        notes: event.notes.into_iter().map(note).collect::<Result<_, _>>()?,
         overdue: event.overdue,
         stalled: event.stalled,
     })

@@ -39,38 +39,10 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     let mut add = |field: &str, description: String| {
         wrong.push(Violation { field: format!("signal.{field}"), description });
     };
-    if let Some(json) = sent.json.take() {
-        if json.data.is_empty() && json.attributes.is_empty() {
-            add("json", "expected JSON text in `json.data` or `json.attributes`".into());
-        }
-        let v1::SignalJson { data, attributes } = *json;
-        for (field, text, bytes) in
-            [("data", data, &mut sent.data), ("attributes", attributes, &mut sent.attributes)]
-        {
-            if bytes.is_empty() {
-                *bytes = text.into();
-            } else if !text.is_empty() {
-                add(field, format!("cannot be combined with `json.{field}`"));
-            }
-        }
-    }
-    let mut identifiers = Vec::with_capacity(sent.identifiers.len());
-    for (i, identifier) in sent.identifiers.iter().take(limits::SIGNAL_IDENTIFIERS).enumerate() {
-        match Identifier::new(&identifier.name, &identifier.value) {
-            Ok(identifier) => identifiers.push(identifier),
-            Err(why) => add(&format!("identifiers[{i}]"), why),
-        }
-    }
-    if sent.identifiers.len() > limits::SIGNAL_IDENTIFIERS {
-        add(
-            "identifiers",
-            format!(
-                "{} identifiers: expected 1 to {}, the customer key first",
-                sent.identifiers.len(),
-                limits::SIGNAL_IDENTIFIERS
-            ),
-        );
-    }
+
+    move_json_text(&mut sent, &mut add);
+    let identifiers = parse_identifiers(&sent.identifiers, &mut add);
+
     let data = if sent.data.len() > limits::SIGNAL_DATA_BYTES {
         Err(format!(
             "the data has {} bytes: expected at most {}",
@@ -83,6 +55,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     if let Err(why) = &data {
         add("data", why.clone());
     }
+
     let attributes = if sent.attributes.len() > limits::ATTRIBUTE_BYTES {
         Err(format!(
             "the attributes have {} bytes: expected at most {}",
@@ -100,6 +73,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         ),
         Ok(_) => {}
     }
+
     if let Some(time) = sent.time
         && !TIME_RANGE.contains(&time)
     {
@@ -115,6 +89,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     if v1::History::try_from(sent.history).is_err() {
         add("history", format!("{} is not a known value", sent.history));
     }
+
     let signal = Signal {
         id: sent.id.clone(),
         source: sent.source.clone(),
@@ -140,6 +115,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     if !wrong.is_empty() {
         return Err(wrong);
     }
+
     for (sent, normalised) in sent.identifiers.iter_mut().zip(&signal.identifiers) {
         sent.name.clone_from(&normalised.name);
         sent.value.clone_from(&normalised.value);
@@ -147,6 +123,49 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     sent.traceparent = trace_to(signal.trace.as_ref());
     let content = content(&sent);
     Ok(Checked { signal, sent, content })
+}
+
+/// Moves the text in `json` into the signal's `data` and `attributes`.
+fn move_json_text(sent: &mut v1::Signal, report: &mut impl FnMut(&str, String)) {
+    let Some(json) = sent.json.take() else { return };
+    if json.data.is_empty() && json.attributes.is_empty() {
+        report("json", "expected JSON text in `json.data` or `json.attributes`".into());
+    }
+
+    let v1::SignalJson { data, attributes } = *json;
+    for (field, text, bytes) in
+        [("data", data, &mut sent.data), ("attributes", attributes, &mut sent.attributes)]
+    {
+        if bytes.is_empty() {
+            *bytes = text.into();
+        } else if !text.is_empty() {
+            report(field, format!("cannot be combined with `json.{field}`"));
+        }
+    }
+}
+
+/// Returns the valid identifiers in normal form, and reports the others.
+fn parse_identifiers(
+    sent: &[v1::Identifier],
+    report: &mut impl FnMut(&str, String),
+) -> Vec<Identifier> {
+    let mut identifiers = Vec::with_capacity(sent.len());
+    for (i, identifier) in sent.iter().take(limits::SIGNAL_IDENTIFIERS).enumerate() {
+        match Identifier::new(&identifier.name, &identifier.value) {
+            Ok(identifier) => identifiers.push(identifier),
+            Err(why) => report(&format!("identifiers[{i}]"), why),
+        }
+    }
+
+    if sent.len() > limits::SIGNAL_IDENTIFIERS {
+        let why = format!(
+            "{} identifiers: expected 1 to {}, the customer key first",
+            sent.len(),
+            limits::SIGNAL_IDENTIFIERS
+        );
+        report("identifiers", why);
+    }
+    identifiers
 }
 
 /// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order

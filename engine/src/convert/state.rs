@@ -118,6 +118,7 @@ pub fn execution_from(
             },
         );
     }
+
     Ok(Execution {
         journey: e.journey,
         version: e.version,
@@ -444,6 +445,7 @@ mod tests {
             message: "action failed at attempt 8: 503".into(),
             action: Some(1),
         };
+
         // Action 1 is pending under a new key and 2 under its original one. 3 has failed again
         // under a new key, and 4 has failed.
         let happened = [
@@ -471,6 +473,7 @@ mod tests {
                 what,
             })
             .collect();
+
         let mut state = Execution::begin(&events[0]).expect("a start");
         for event in &events[1..] {
             let stored = crate::convert::event::event_to_stored(event).encode_to_vec();
@@ -484,11 +487,13 @@ mod tests {
             assert_eq!(read.as_ref().ok(), Some(event));
             evolve(&mut state, event);
         }
+
         let keys: Vec<(u64, u64, u32)> =
             state.owed.iter().map(|o| (o.number, o.key, o.before)).collect();
         assert_eq!(keys, [(1, 9, 8), (2, 2, 8)]);
         let keys: Vec<(u64, u64)> = state.failed.iter().map(|f| (f.number, f.key)).collect();
         assert_eq!(keys, [(4, 4), (3, 11)]);
+
         let bytes = execution_to(&state).encode_to_vec();
         let read = stored::Execution::decode(bytes.as_slice()).expect("an execution");
         assert_eq!(execution_from(read, &customer).ok(), Some(state));

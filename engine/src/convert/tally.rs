@@ -92,6 +92,7 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
             entries: EntryTally { waiting: c.waiting, hold: c.hold, refused: c.refused },
             ..JourneyTally::default()
         };
+
         for s in c.stages {
             let sketch = s.sketch.unwrap_or_default();
             counters.stages.insert(
@@ -124,6 +125,7 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
             counters.ways.insert(between.clone(), ways.collect());
             counters.flows.insert(between, f.count);
         }
+
         all.insert((c.workspace, c.journey, c.version), counters);
     }
     Ok(Tally(all))

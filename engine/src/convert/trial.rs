@@ -94,6 +94,7 @@ fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
         Cause::Action(number) => To::Action(*number),
         Cause::Release => To::Other("release".to_owned()),
     };
+
     v1::TimelineEntry {
         position: None,
         decision: String::new(),

@@ -79,6 +79,7 @@ impl<'a> AddressBook<'a> {
         {
             self.note_holders("", &data);
         }
+
         for part in &decision.parts {
             let run = (part.journey.clone(), part.instance.clone(), part.run);
             for event in &part.events {
@@ -143,6 +144,7 @@ impl<'a> AddressBook<'a> {
         let version = version.or(journey.map(|journey| journey.live)).unwrap_or(0);
         let compiled = space.and_then(|space| space.version(name, version));
         let defined = compiled.as_deref().and_then(|c| message::action_at(c, &action.place));
+
         let (list, addresses) = match action.kind.destination() {
             Destination::Relay => {
                 let list =

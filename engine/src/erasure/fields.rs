@@ -142,7 +142,8 @@ pub(super) fn personal_detail(name: &str) -> Option<&'static str> {
     const BIRTH: &str = "birthday birthdate dateofbirth dob";
     let mut words = words(name);
     words.retain(|word| !is_among(word, &["customer contact member person profile trait"]));
-    let (name, kinds) = (words.concat(), [("name", NAME), ("date of birth", BIRTH)]);
+    let name = words.concat();
+    let kinds = [("name", NAME), ("date of birth", BIRTH)];
     kinds.into_iter().find_map(|(kind, list)| is_among(&name, &[list]).then_some(kind))
 }
 

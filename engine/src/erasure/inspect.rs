@@ -41,6 +41,7 @@ pub fn inspect(
     let Some(record) = tombstone::find(&bucket, id) else {
         return Ok(RecordInspection::default());
     };
+
     let workspace = record.workspace.as_str();
     let customer = &record.customer;
     let id_of = |key: &Identifier| RecordId::of(workspace, key).to_string();
@@ -58,6 +59,7 @@ pub fn inspect(
     if !found.exists {
         return Ok(found);
     }
+
     let mut book = AddressBook::new(definitions, customer);
     let mut addresses = book.addresses();
     let mut destinations = BTreeSet::new();
@@ -96,6 +98,7 @@ pub fn inspect(
             _ => {}
         }
     })?;
+
     let all = book.addresses();
     addresses.retain(|current| all.contains(current));
     addresses.extend(all.into_iter().take(EARLIER_ADDRESSES));
@@ -104,6 +107,7 @@ pub fn inspect(
         hashed_address(workspace, listed.as_ref().unwrap_or(address))
     };
     found.addresses = addresses.iter().map(hashed).collect();
+
     if let Some(at) = definitions.state.opt_out_to_keep(workspace, customer) {
         // Suppress the current address even if another customer owns it as an identifier, because
         // this customer's messages still go there.
@@ -117,6 +121,7 @@ pub fn inspect(
     }
     found.consented_at = consented_at(customer);
     found.emails = addresses_of(customer, EMAIL).iter().map(hashed).collect();
+
     let mut person = Person::new(workspace);
     customer.owned().for_each(|one| person.add_identifier(one));
     customer.identifiers.iter().for_each(|one| person.add_doubtful(one));
@@ -125,6 +130,7 @@ pub fn inspect(
         person.add_address(listed.as_ref().unwrap_or(address));
     }
     found.terms = person.terms();
+
     found.readable = addresses.into_iter().collect();
     found.destinations = destinations.into_iter().take(LISTED).collect();
     found.passed = passed.into();

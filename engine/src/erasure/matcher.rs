@@ -270,6 +270,7 @@ mod tests {
             person.add_identifier(&Identifier::new(name, value).unwrap());
         }
         person.add_other(&Identifier::new("user", "U-20088").unwrap());
+
         let check = |expected: Option<Match>, texts: &[&str]| {
             for text in texts {
                 assert_eq!(person.find_in(&Content::of("default", text)), expected, "{text}");

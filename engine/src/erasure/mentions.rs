@@ -77,6 +77,7 @@ impl Mentions {
             .map_err(|e| Unreadable { what: "a decision", why: e.to_string() })?;
         let workspace = decision.workspace.as_str();
         let mut changed = false;
+
         for conflict in decision.change.iter_mut().flat_map(|c| &mut c.conflicts) {
             let owner = RecordId::of_stored(workspace, conflict.owner.as_ref());
             let identifier = RecordId::of_stored(workspace, conflict.identifier.as_ref());
@@ -87,12 +88,14 @@ impl Mentions {
                 changed = true;
             }
         }
+
         for note in &mut decision.notes {
             if self.is_named_in(workspace, note, decision.at) {
                 NOTE.clone_into(note);
                 changed = true;
             }
         }
+
         changed |= self.redact_packed(workspace, &mut decision.returned)?;
         if let Some(Cause::Link(link)) = decision.cause.as_mut().and_then(|c| c.cause.as_mut())
             && let Some(Step::Adopt(adopt)) = &mut link.step

@@ -49,6 +49,7 @@ pub fn omit(
     if erasures.is_empty() {
         return Ok(BTreeSet::new());
     }
+
     let mut restore = Restore { shards, steps: 0 };
     let mut workspaces = HashMap::new();
     // The records that still need erasing, each with its latest erasure.
@@ -69,6 +70,7 @@ pub fn omit(
             }
         }
     }
+
     let mentions = mentions(erasures);
     let mut pointers: HashMap<RecordId, Vec<RecordId>> = HashMap::new();
     let mut conflicting = Vec::new();
@@ -87,6 +89,7 @@ pub fn omit(
                     let to = RecordId::of(workspace, to);
                     pointers.entry(to).or_default().push(record.id());
                 }
+
                 let conflicts = record.customer.links.conflicts.iter();
                 for conflict in conflicts.filter(|conflict| mentions.concerns(workspace, conflict))
                 {
@@ -97,6 +100,7 @@ pub fn omit(
             }
         }
     }
+
     // Also erase the records that point to an erased one. Even if they were unlinked before the
     // erasure, they are still part of that customer in this backup.
     let mut erased = BTreeSet::new();
@@ -109,6 +113,7 @@ pub fn omit(
             }
         }
     }
+
     conflicting.retain(|(id, _)| !erased.contains(id));
     for (id, other) in conflicting {
         for erasure in by_record.get(&other).into_iter().flatten() {

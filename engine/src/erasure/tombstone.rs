@@ -116,6 +116,7 @@ pub(crate) fn apply(
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
+
     let hourly_since = state.hourly_since();
     let mut exits = Vec::new();
     let executions = record.iter().flat_map(|record| &record.executions);
@@ -142,6 +143,7 @@ pub(crate) fn apply(
         let awaited = record.customer.awaited_journeys();
         state.counters.count_waiting(&decision.workspace, &awaited, &Default::default());
     }
+
     replace(state, index, decision, step)?;
     state.customers = state.customers.saturating_sub(u64::from(step.was_customer));
     state.audiences.remove(&decision.workspace, step.audiences.iter().copied());
@@ -149,6 +151,7 @@ pub(crate) fn apply(
     state.last_at = state.last_at.max(decision.at);
     state.stale_base = index;
     state.waiting.erased(id.hash, index);
+
     if index > state.history_up_to {
         let bytes = bytes.clone();
         let record = Record { index, sub, bytes };
@@ -177,6 +180,7 @@ pub(crate) fn replace(
     if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
         state.put(id.hash, Slot::Packed(crate::shard::customer::pack(&Vec::new()).into()));
     }
+
     let mut customer = Customer::new(id.key());
     customer.forgotten = step.highest_run;
     let mut tombstone = CustomerState::new(String::new(), customer, index + 1);
@@ -185,6 +189,7 @@ pub(crate) fn replace(
     tombstone.erased_at = Some(Time(step.at));
     tombstone.late_before = Time(step.late_before);
     tombstone.linking.revision = step.revision.unwrap_or(0) + 1;
+
     let bucket = state.bucket_mut(id.hash)?;
     let before = findings(bucket);
     match bucket.iter_mut().find(|record| record.id() == id) {

@@ -120,6 +120,7 @@ pub(super) fn selected(
             "data": data,
         })
     };
+
     let mut found = Vec::new();
     for event in events {
         if names(stream, type_of(event))
@@ -133,6 +134,7 @@ pub(super) fn selected(
             found.push(json.to_string().into());
         }
     }
+
     if let Some((kind, data)) = consent(decision).filter(|(kind, _)| names(stream, kind)) {
         let id = id_of(&format!("{}/{kind}", decision.id));
         found.push(envelope(id, kind, decision.occurred, data).to_string().into());

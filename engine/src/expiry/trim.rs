@@ -52,6 +52,7 @@ impl Trim {
         if decision.erasure().is_some() || decision.is_expiry() {
             return Ok(Some(bytes));
         }
+
         let is_lasting =
             |event: &Event| !matches!(decision.cause, Cause::Signal(_)) || !is_incidental(event);
         let mut keeps = decision.parts.iter().map(|part| {
@@ -63,11 +64,14 @@ impl Trim {
         if !is_needed_step && !keeps.clone().any(|keep| keep) {
             return Ok(None);
         }
+
         let mut rest = need(stored::Decision::decode(bytes).ok(), "a decision")?;
         rest.parts.retain(|_| keeps.next() == Some(true));
         // Mark the decision as expired by making it its own predecessor (see
         // `Decision::is_remainder`), so that reports don't count its signal or messages.
-        (rest.traced, rest.returned, rest.previous) = (false, Bytes::new(), rest.id);
+        rest.traced = false;
+        rest.returned = Bytes::new();
+        rest.previous = rest.id;
         if let Some(Cause::Link(link)) = rest.cause.as_mut().and_then(|c| c.cause.as_mut())
             && let Some(Step::Adopt(adopt)) = &mut link.step
         {

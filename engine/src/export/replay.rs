@@ -72,6 +72,7 @@ impl Replay {
         {
             self.link(decision, step)?;
         }
+
         for part in &decision.parts {
             let Some(first) = part.events.first() else {
                 continue;
@@ -84,6 +85,7 @@ impl Replay {
             let Some(mut live) = self.live.remove(&key).or_else(started) else {
                 continue;
             };
+
             for event in &part.events {
                 if let EventKind::Moved { .. } | EventKind::Ended { .. } = event.what {
                     ended(Ending::Visit(&live.execution, VisitEnd::By(event)));
@@ -160,6 +162,7 @@ pub(super) fn add_rows(
     let window = page.window;
     let workspace = request.workspace.as_str();
     let is_visits = selection.table() == ExportTable::Visits;
+
     let live_row = |e: &Execution| {
         if is_visits {
             rows::visit(selection, workspace, e, VisitEnd::Open)
@@ -178,6 +181,7 @@ pub(super) fn add_rows(
         }
         count
     };
+
     let mut replay = Replay::default();
     let mut is_opened = false;
     let mut is_closed = false;
@@ -195,10 +199,12 @@ pub(super) fn add_rows(
         {
             return Ok(false);
         }
+
         let decision = Decision::decode(&record.bytes)?;
         if decision.workspace != workspace {
             return Ok(true);
         }
+
         page.begin(record.index, record.sub);
         let is_within = is_opened && !is_closed;
         replay.apply(&decision, |ending| {
@@ -223,6 +229,7 @@ pub(super) fn add_rows(
     if !is_closed {
         close(&mut replay);
     }
+
     // Sort the rows, so that page cursors stay valid if executions end or move between two
     // requests.
     let mut all: Vec<Live> = replay.into_all().collect();
@@ -254,6 +261,7 @@ pub fn adoption(
 ) -> Result<v1::ExecutionAdoption, ReadError> {
     let to = identifier_from(handover.to.clone().unwrap_or_default());
     let merge = (handover.from.clone(), handover.revision);
+
     let mut replay = Replay::default();
     let mut adopted = false;
     records_while(replica, customer_hash(workspace, &to), 0, |record| {
@@ -270,6 +278,7 @@ pub fn adoption(
         replay.apply(&decision, |_| {})?;
         Ok(!adopted)
     })?;
+
     let mut all = replay.into_all();
     let found = all.find(|live| {
         live.adopted_from.as_ref() == Some(&merge)

@@ -207,6 +207,7 @@ fn signal(
     if !is_selected {
         return None;
     }
+
     let identifiers =
         sent.identifiers.iter().map(|i| serde_json::json!({ "name": i.name, "value": i.value }));
     let executions = reached().map(|part| decision.execution_id(part).to_string());
@@ -261,6 +262,7 @@ pub(super) fn message(
     {
         return None;
     }
+
     let number = |value: u64| {
         if value == 0 { NULL } else { Kind::Int64(value.cast_signed()) }
     };
@@ -318,6 +320,7 @@ pub(super) fn visit(
     if !has_journey(selection, &e.journey) || !is_in_period(selection, entered) {
         return None;
     }
+
     let (state, left, next, by, place) = match end {
         VisitEnd::Open => ("current", None, "", "", ""),
         VisitEnd::By(event) => match &event.what {
@@ -331,6 +334,7 @@ pub(super) fn visit(
             _ => ("final", None, "", "", ""),
         },
     };
+
     Some(row(execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.visit.number.into()),
         text(&e.visit.stage),
@@ -366,6 +370,7 @@ pub(super) fn execution(
     if !has_journey(selection, &e.journey) || !is_in_period(selection, started) {
         return None;
     }
+
     let ended = e.ended.map(|ended| ended.occurred);
     // An execution's own group is listed before any that it inherited in a merge. Reverse the list,
     // so that its own group wins in the map.
@@ -373,6 +378,7 @@ pub(super) fn execution(
         e.experiments.iter().rev().map(|a| (a.split.clone(), Value::String(a.group.clone())));
     let timing =
         Feature::GoalTiming.is_available_at(level).then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
+
     let cells = execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),
         text(e.status.word()),

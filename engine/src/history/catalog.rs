@@ -49,6 +49,7 @@ impl Store {
     ) -> Result<(), Damaged> {
         self.sound()?;
         self.write_queued_audit();
+
         let (old, old_count) = self.catalog_generation()?.unwrap_or_default();
         let generation = old + 1;
         let mut count = 0;
@@ -61,6 +62,7 @@ impl Store {
             })?;
             count += 1;
         }
+
         let mut batch = self.db.batch();
         // An interrupted attempt may have written more pieces than this one.
         let surplus = piece_key(generation, count)..piece_key(generation + 1, 0);
@@ -75,6 +77,7 @@ impl Store {
             batch.remove(&self.catalog, piece_key(old, number));
         }
         batch.remove(&self.catalog, WHOLE);
+
         let current = [generation, count].map(u64::to_be_bytes);
         batch.insert(&self.catalog, GENERATION, current.concat());
         batch.insert(&self.catalog, MANIFEST, manifest);

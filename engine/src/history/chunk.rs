@@ -45,6 +45,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<stored::HistoryPiece, String> {
             head[0]
         ));
     }
+
     let expected = head[1..].iter().fold(0, |n, b| n << 8 | u32::from(*b));
     let found = crc32c::crc32c(body);
     if found != expected {
@@ -111,6 +112,7 @@ impl Packing {
             room = room.saturating_sub(item.len() + 6);
             piece.items.push(item);
         }
+
         if piece.items.is_empty() {
             return None;
         }
@@ -160,6 +162,7 @@ impl Unpacking {
                 piece.number, piece.after, piece.up_to, self.after, self.up_to
             ));
         }
+
         let mut items = VecDeque::from(piece.items);
         let mut whole = Vec::with_capacity(items.len());
         let empty = || "a piece of history has no item, expected one".to_owned();
@@ -179,6 +182,7 @@ impl Unpacking {
         }
         whole.extend(items);
         self.next += 1;
+
         let decoded = whole.into_iter().map(|item| {
             let item = stored::HistoryItem::decode(item)
                 .map_err(|e| format!("an item of history cannot be decoded: {e}"))?;

@@ -256,8 +256,12 @@ fn rotate_overdue(db: &Database) -> Result<()> {
     if !db.seqno().is_multiple_of(EVERY_COMMITS) {
         return Ok(());
     }
-    let spaces = db.supervisor.keyspaces.read();
-    let spaces = spaces.map(|all| Vec::from_iter(all.values().cloned())).unwrap_or_default();
+    let spaces = db
+        .supervisor
+        .keyspaces
+        .read()
+        .map(|all| Vec::from_iter(all.values().cloned()))
+        .unwrap_or_default();
     for space in spaces {
         if space.tree.active_memtable().size() > MEMTABLE_BYTES {
             space.rotate_memtable()?;

@@ -62,7 +62,9 @@ impl Store {
         self.each_value(
             || self.marks.prefix(notes_of(shard)),
             |note, index| {
-                if let (Some(hash), Some(check)) = (note.get(3..11), note.get(11..)) {
+                if let Some(hash) = note.get(3..11)
+                    && let Some(check) = note.get(11..)
+                {
                     let hash = be64(hash);
                     let check = be64(check);
                     erased.insert(RecordId { hash, check }, be64(index));
@@ -73,6 +75,7 @@ impl Store {
         if erased.is_empty() {
             return Ok(());
         }
+
         let effective = self.mark(shard)?.map_or(0, |mark| mark.up_to);
         erased.retain(|_, index| *index <= effective);
         self.delete_unmatched(shard, &erased)?;
@@ -117,6 +120,7 @@ impl Store {
                 erased.get(&id).is_some_and(|index| signal.index < *index)
             })
         };
+
         self.each_value(
             || self.unmatched.prefix(shard.to_be_bytes()),
             |key, value| {
@@ -126,6 +130,7 @@ impl Store {
                 if signals.len() == count {
                     return Ok(());
                 }
+
                 let mut batch = self.db.batch();
                 if signals.is_empty() {
                     batch.remove(&self.unmatched, key);
@@ -158,10 +163,12 @@ impl Store {
                 self.redact(*shard, mentions).map_err(|e| e.to_string())?;
             }
         }
+
         let Some(erased) = erased else {
             let any: Matcher<'_> = &|_| true;
             return self.scrub(&BTreeSet::new(), &CUSTOMER_SPACES.map(|name| (name, any)));
         };
+
         let is_theirs = |bytes: bytes::Bytes| {
             stored::UnmatchedSignal::decode(bytes).is_ok_and(|signal| {
                 erased.contains(&RecordId::of_stored(&signal.workspace, signal.customer.as_ref()))
@@ -179,6 +186,7 @@ impl Store {
             matchers.push(("records", &in_records));
             matchers.push(("away", &in_evicted));
         }
+
         // Scrub by key range on every shard, not only `shards`. The files may still hold deleted
         // rows of a shard that has moved to another node.
         let range = |id: &RecordId| evicted_key(shard_of(id.hash, shard_count).0, id.hash);
@@ -214,7 +222,8 @@ impl Store {
         for record in &mut records {
             let redacted = mentions.redact(&record.bytes);
             if let Some(bytes) = redacted.map_err(|e| self.damaged(e.to_string()))? {
-                (record.bytes, changed) = (bytes, true);
+                record.bytes = bytes;
+                changed = true;
             }
         }
         if !changed {

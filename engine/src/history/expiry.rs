@@ -54,6 +54,7 @@ impl Store {
             batch.insert(&self.records, record_key(shard, customer, first.index), pack(records));
         }
         self.index_streamed(batch, shard, customer, records);
+
         let mut expiries = BTreeMap::new();
         let mut erasures = BTreeMap::new();
         for record in records {
@@ -65,6 +66,7 @@ impl Store {
                 erasures.insert(step.record, record.index);
             }
         }
+
         for (by_age, index) in expiries {
             let mut note = [notes_of(shard).as_slice(), &customer.to_be_bytes()].concat();
             note.extend(by_age.then_some(1_u8));
@@ -150,6 +152,7 @@ impl Store {
                         Some(record)
                     });
                 }
+
                 let kept = records.first().map(|r| record_key(shard, customer, r.index));
                 if kept.is_none_or(|kept| kept != key) {
                     batch.remove(&self.records, key);

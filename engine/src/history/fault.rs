@@ -324,6 +324,7 @@ fn precheck(dir: &Path) -> Result<(), Damaged> {
     if !dir.exists() {
         return Ok(());
     }
+
     let mut journals = 0;
     let mut others = false;
     for entry in std::fs::read_dir(dir).map_err(refused)? {
@@ -337,6 +338,7 @@ fn precheck(dir: &Path) -> Result<(), Damaged> {
     if !others && journals == 0 {
         return Ok(());
     }
+
     let keyspaces = dir.join("keyspaces");
     listed(dir)?;
     if journals == 0 || !dir.join("version").exists() || !keyspaces.exists() {
@@ -353,6 +355,7 @@ fn precheck(dir: &Path) -> Result<(), Damaged> {
     if !meta.exists() {
         return Err(faults.damaged(doing, format!("{} is missing", meta.display())));
     }
+
     for entry in std::fs::read_dir(&keyspaces).map_err(refused)? {
         let path = entry.map_err(refused)?.path();
         let number = path.file_name().and_then(|n| n.to_str());

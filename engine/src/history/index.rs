@@ -49,6 +49,7 @@ impl Store {
                 None => batch.remove(&self.evicted, key),
             }
         }
+
         let new = taken.unmatched.partition_point(|n| n.index <= has);
         let mut rows = taken.unmatched[new..]
             .iter()

@@ -164,6 +164,7 @@ impl Store {
                 Filter::new(at_least.max(all / self.shards()?.len().max(1)))
             }
         };
+
         if let Some(from) = filter.unscanned {
             let days = Vec::from(self.days());
             let budget = SCANNED_MAX.min(lookups.saturating_mul(days.len() * SCANNED_PER_PROBE));

@@ -106,8 +106,8 @@ impl Store {
     /// The highest log index that a shard's history may contain, including an incoming transfer. A
     /// replica that has applied less may find records that are ahead of its state.
     pub fn reach(&self, shard: u16) -> Result<u64, Damaged> {
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         self.ready(shard, &mut writer)?;
         let mark = self.mark(shard)?.map_or(0, |mark| mark.up_to);
         Ok(mark.max(writer.ahead))
@@ -127,8 +127,8 @@ impl Store {
         check: &dyn HistoryCheck,
     ) -> Result<(), String> {
         self.sound().map_err(|e| e.to_string())?;
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         let taken = self.try_take(shard, &mut writer, bytes, &days, check);
         if taken.is_err() {
             writer.taking = None;
@@ -152,6 +152,7 @@ impl Store {
                 piece.shard
             ));
         }
+
         self.ready(shard, writer).map_err(text)?;
         let has = self.mark(shard).map_err(text)?.map_or(0, |m| m.up_to);
         let begins = piece.number == 0;
@@ -171,6 +172,7 @@ impl Store {
                 )
             })?
         };
+
         let after = taking.pieces.after;
         let up_to = taking.pieces.up_to;
         // Validate the whole piece before writing any of it.
@@ -190,6 +192,7 @@ impl Store {
                     "found history of entry {index}, expected an entry after {after} and up to {up_to}"
                 ))
             };
+
             match item {
                 Item::Customer(customer) => {
                     customer.records.iter().try_for_each(|r| inside(r.index))?;
@@ -236,6 +239,7 @@ impl Store {
                 }
             }
         }
+
         if begins {
             self.begin_taking(shard, writer, has, up_to).map_err(text)?;
         }
@@ -243,25 +247,38 @@ impl Store {
         for customer in &customers {
             self.put_customer(&mut batch, shard, has, customer);
         }
-        for some in &unmatched {
-            let signals: Vec<(RecordPosition, &Bytes)> = some
-                .signals
-                .iter()
-                .filter_map(|signal| {
-                    let place = place_of(signal).ok()?;
-                    (place.0 > has).then_some((place, signal))
-                })
-                .collect();
-            if let Some((first, _)) = signals.first() {
-                let key = unmatched_key(shard, *first);
-                let value = join_unmatched(some.at, signals.iter().map(|(_, s)| &s[..]).collect());
-                batch.insert(&self.unmatched, key, value);
-            }
+        for group in &unmatched {
+            self.put_unmatched(&mut batch, shard, has, group);
         }
         self.add_audit(&mut batch, Some(shard), &audit);
         self.put_receipts(batch, shard, &receipts).map_err(text)?;
+
         writer.taking = Some(taking);
         Ok(())
+    }
+
+    /// Adds the unmatched signals of the log entries after `after` to `batch`.
+    fn put_unmatched(
+        &self,
+        batch: &mut Batch,
+        shard: u16,
+        after: u64,
+        group: &stored::HistoryUnmatched,
+    ) {
+        let signals: Vec<(RecordPosition, &Bytes)> = group
+            .signals
+            .iter()
+            .filter_map(|signal| {
+                let place = place_of(signal).ok()?;
+                (place.0 > after).then_some((place, signal))
+            })
+            .collect();
+
+        if let Some((first, _)) = signals.first() {
+            let key = unmatched_key(shard, *first);
+            let value = join_unmatched(group.at, signals.iter().map(|(_, s)| &s[..]).collect());
+            batch.insert(&self.unmatched, key, value);
+        }
     }
 
     /// Records on disk that a transfer up to `up_to` has begun. First deletes whatever an earlier,
@@ -300,6 +317,7 @@ impl Store {
             .map(|r| Record { index: r.index, sub: r.sub, bytes: r.decision.clone() })
             .collect();
         self.put_records(batch, shard, customer.hash, &records);
+
         for ended in &customer.ended {
             let key = ended_key(shard, (customer.hash, ended.slot, ended.run));
             let mut value = Vec::with_capacity(1 + ended.ended.len());
@@ -307,6 +325,7 @@ impl Store {
             value.extend_from_slice(&ended.ended);
             batch.insert(&self.ended, key, value);
         }
+
         let key = evicted_key(shard, customer.hash);
         match &customer.away {
             Some(evicted) if evicted.is_empty() => batch.remove(&self.evicted, key),
@@ -352,9 +371,10 @@ impl Store {
     pub fn taken(&self, shard: u16, up_to: u64) -> Result<u64, String> {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         self.ready(shard, &mut writer).map_err(text)?;
+
         let taking = writer.taking.take();
         let has = self.mark(shard).map_err(text)?.map(|m| m.up_to);
         let Some(taking) = taking else {
@@ -371,6 +391,7 @@ impl Store {
                 "history of shard {shard} goes up to entry {given}, expected {up_to} at least"
             ));
         }
+
         let has = match has {
             Some(has) if has >= given => has,
             _ => given,
@@ -388,6 +409,7 @@ impl Store {
                 self.db.sync()
             })
             .map_err(text)?;
+
         if writer.ahead <= has {
             writer.ahead = 0;
         }
@@ -459,6 +481,7 @@ impl Store {
                     }
                 }
             }
+
             if !batch.is_empty() {
                 // The lock prevents writes to a day that is being dropped.
                 let _names = day.map(|_| self.names.lock());
@@ -484,8 +507,8 @@ impl Store {
     /// A write failed, or the store is marked as corrupt.
     pub fn forget_shard(&self, shard: u16) -> Result<(), Damaged> {
         self.sound()?;
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         self.begin_forgetting(shard)?;
         self.forget_rest(shard)?;
         self.drop_receipt_filter(shard);

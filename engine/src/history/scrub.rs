@@ -88,6 +88,7 @@ impl Store {
             return Ok(());
         };
         self.sound().map_err(|e| e.to_string())?;
+
         let mut scrub = Scrub::new(self, db)?;
         scrub.require_room(0)?;
         scrub.until(IN_USE, || {
@@ -97,6 +98,7 @@ impl Store {
         // Replacing the journal waits for flushes, which queue behind any running compaction. Every
         // compaction after this therefore uses the new watermark, and drops the old rows.
         scrub.replace_journal(scrub.dir(), &scrub.space("catalog").ok_or(UNOPENED)?)?;
+
         scrub.patience = LONG_PATIENCE;
         for name in CUSTOMER_SPACES {
             let space = scrub.space(name).ok_or(UNOPENED)?;
@@ -108,6 +110,7 @@ impl Store {
             ranges.compact()?;
             scrub.delete_replaced(&space)?;
         }
+
         for name in ["catalog", "marks"] {
             let space = scrub.space(name).ok_or(UNOPENED)?;
             scrub.require_room(space.disk_space())?;

@@ -70,13 +70,15 @@ impl Store {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
         self.write_queued_audit();
+
         // Hold the writer lock, so that no checkpoint is written between taking the snapshot and
         // reading the log position that it covers.
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         self.ready(shard, &mut writer).map_err(text)?;
         let snapshot =
             self.faults.reading("inspecting it", || Ok(self.db.snapshot())).map_err(text)?;
+
         let mark = self.raw_mark(shard).map_err(text)?;
         let Some(mark) = mark else {
             return Err(format!("there is no history of shard {shard}"));
@@ -95,6 +97,7 @@ impl Store {
                 writer.ahead()
             ));
         }
+
         let records = self
             .faults
             .reading("reading records", || snapshot.prefix(&self.records, shard.to_be_bytes()))
@@ -150,6 +153,7 @@ impl OutgoingHistory {
                     self.next = Next::Receipts(None, self.store.days());
                     return Ok(());
                 };
+
                 let hash = self.store.customer_of(&key)?;
                 let mut open = open;
                 if open.is_some_and(|open| open != hash) {
@@ -160,6 +164,7 @@ impl OutgoingHistory {
                 }
                 self.next = Next::Customers(records, open);
             }
+
             Next::Receipts(None, mut days) => {
                 let Some((day, keyspace)) = days.pop_front() else {
                     let low = unmatched_key(self.shard, (0, 0));
@@ -173,10 +178,12 @@ impl OutgoingHistory {
                 let receipts = self.range(&keyspace, &low, &high)?;
                 self.next = Next::Receipts(Some((day, receipts)), days);
             }
+
             Next::Receipts(Some((day, mut receipts)), days) => {
                 let more = self.give_receipts(day, &mut receipts)?;
                 self.next = Next::Receipts(more.then_some((day, receipts)), days);
             }
+
             Next::Unmatched(mut values, last) => {
                 let Some((_, value)) = self.read(&mut values)? else {
                     if let Some(last) = last {
@@ -191,6 +198,7 @@ impl OutgoingHistory {
                 let last = self.give_unmatched(last, &value)?;
                 self.next = Next::Unmatched(values, last);
             }
+
             Next::Audit(mut rows) => {
                 let mut records = self.store.next_audit(&mut rows)?;
                 self.next = if records.is_empty() { Next::Mark } else { Next::Audit(rows) };
@@ -199,6 +207,7 @@ impl OutgoingHistory {
                     self.packing.push(Item::Audit(stored::AuditRecords { records }));
                 }
             }
+
             Next::Mark => self.packing.push(Item::Mark(self.mark.clone())),
             Next::Nothing => {}
         }
@@ -219,6 +228,7 @@ impl OutgoingHistory {
                     *newest = Some(record.clone());
                 }
             }
+
             if !self.is_given(record.index) {
                 continue;
             }
@@ -234,6 +244,7 @@ impl OutgoingHistory {
                 bytes = 0;
             }
         }
+
         if !some.is_empty() {
             self.push_records(hash, some);
         }
@@ -252,6 +263,7 @@ impl OutgoingHistory {
     /// Sends the index entries of a customer whose records have been sent.
     fn close(&mut self, hash: Option<u64>) -> Result<(), Damaged> {
         let Some(hash) = hash else { return Ok(()) };
+
         let low = ended_key(self.shard, (hash, 0, 0));
         let high = ended_key(self.shard, (hash, u64::MAX, u32::MAX));
         let mut values = self.range(&self.store.ended, &low, &high)?;
@@ -274,6 +286,7 @@ impl OutgoingHistory {
                 bytes = 0;
             }
         }
+
         let evicted = self
             .store
             .faults
@@ -321,6 +334,7 @@ impl OutgoingHistory {
                 });
             }
         }
+
         if !receipts.is_empty() {
             let receipts = stored::HistoryReceipts { day, receipts };
             self.packing.push(Item::Receipts(receipts));
@@ -347,6 +361,7 @@ impl OutgoingHistory {
         if given.is_empty() {
             return Ok(last);
         }
+
         let mut new = stored::HistoryUnmatched { at, signals: given };
         let Some(mut last) = last else {
             return Ok(Some(new));

@@ -1,12 +1,15 @@
 //! The on-disk history: one fjall database per node, with keys prefixed by shard. See
 //! [`super::engine`].
 //!
-//! `records` holds one customer's records between two checkpoints: shard u16 | customer hash u64 |
-//! first log index u64 -> `stored::PackedRecords`. `receipts-<day>` is one keyspace per day: shard
-//! u16 | id hash 16 bytes -> log index u64
-//! | place u32. `marks` maps shard u16 -> `stored::HistoryMark`, and has further keys described in [`super::receive`].
-//! `catalog` holds a copy of the catalog's last checkpoint. The other keyspaces are described in
-//! [`super::index`].
+//! - `records` holds one customer's records between two checkpoints. It maps (shard u16, customer
+//!   hash u64, first log index u64) to `stored::PackedRecords`.
+//! - `receipts-<day>` is one keyspace per day. It maps (shard u16, ID hash of 16 bytes) to (log
+//!   index u64, place u32).
+//! - `marks` maps shard u16 to `stored::HistoryMark`, and has further keys described in
+//!   [`super::receive`].
+//! - `catalog` holds a copy of the catalog's last checkpoint.
+//!
+//! The other keyspaces are described in [`super::index`].
 
 use super::Record;
 use super::audit::AuditQueue;
@@ -137,8 +140,9 @@ impl Store {
     /// History cannot be written.
     pub fn rest(&self) -> Result<(), Damaged> {
         let spaces: Vec<Space> = if self.db.buffered_bytes() > MEMTABLE_BYTES / 8 {
-            let large = [&self.records, &self.ended, &self.evicted, &self.unmatched];
-            let large = large.into_iter().chain([&self.streamed]);
+            let large = [&self.records, &self.ended, &self.evicted, &self.unmatched]
+                .into_iter()
+                .chain([&self.streamed]);
             self.days.lock().values().chain(large).cloned().collect()
         } else {
             vec![self.marks.clone()]
@@ -155,6 +159,7 @@ impl Store {
     fn over(db: Db, faults: Faults, mut names: BTreeSet<String>) -> Result<Store, Damaged> {
         let found = faults.reading("opening it", || Ok(db.names()))?;
         faults.complete(&names, found.iter().map(String::as_str))?;
+
         let ([records, marks, catalog, ended, evicted, unmatched, audit], days) =
             faults.reading("opening it", || {
                 let open = |name: &str| db.space(name, options);
@@ -176,11 +181,13 @@ impl Store {
                 Ok((fixed, days))
             })?;
         let streamed = faults.reading("opening it", || db.space("streamed", options))?;
+
         let all = db.names().into_iter().collect();
         if names != all {
             faults.list(&all)?;
             names = all;
         }
+
         Ok(Store {
             db,
             records,
@@ -235,13 +242,15 @@ impl Store {
     ) -> Result<(), Damaged> {
         self.sound()?;
         self.write_queued_audit();
-        let writer = self.writer(shard);
-        let mut writer = writer.lock();
+
+        let writer_lock = self.writer(shard);
+        let mut writer = writer_lock.lock();
         self.ready(shard, &mut writer)?;
         let last = self.mark(shard)?.map(|m| m.up_to);
         if last.is_some_and(|last| last >= mark.up_to) {
             return Ok(());
         }
+
         let has = last.unwrap_or(0);
         self.write_receipts(shard, day, &taken.receipts)?;
         let mut batch = self.db.batch();
@@ -253,6 +262,7 @@ impl Store {
         let at = mark.meta.as_ref().map_or(0, |meta| meta.last_at);
         self.index(&mut batch, shard, (at, has), taken);
         batch.insert(&self.marks, shard.to_be_bytes(), mark.encode_to_vec());
+
         self.faults.writing("writing records", || {
             batch.commit()?;
             self.db.sync()
@@ -284,6 +294,7 @@ impl Store {
         const DOING: &str = "reading records";
         let first = record_key(shard, customer, 0);
         let high = record_key(shard, customer, u64::MAX);
+
         // Each value holds several records and is keyed by the first, so `from` may be inside a
         // value with an earlier key.
         let before = self.faults.reading(DOING, || {
@@ -300,6 +311,7 @@ impl Store {
                 }
             }
         }
+
         let low = match &before {
             Some((key, _)) => Bound::Excluded(key.to_vec()),
             None => Bound::Included(first.to_vec()),

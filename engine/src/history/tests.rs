@@ -124,6 +124,7 @@ fn damage_to_any_file_is_reported_or_harmless() {
     drop(store);
     let before = read(&whole).expect("reads");
     assert_eq!(before.records.len() as u64, u64::from(SHARDS) * CUSTOMERS * 2);
+
     let mut named = 0;
     for file in files(&whole) {
         let name = file.strip_prefix(&whole).expect("is below");
@@ -152,6 +153,7 @@ fn damage_to_any_file_is_reported_or_harmless() {
             std::fs::remove_dir_all(&dir).expect("removes");
         }
     }
+
     assert!(named > 40, "{named} were named");
 }
 
@@ -197,11 +199,13 @@ fn looking_up_a_new_id_does_not_read_a_whole_filter() {
         let read = io.lines().find_map(|line| line.strip_prefix("rchar: "));
         read.and_then(|n| n.parse().ok()).expect("a count of bytes")
     };
+
     let per_lookup = |options: fn() -> fjall::KeyspaceCreateOptions| -> fjall::Result<u64> {
         let dir = tempfile::tempdir()?;
         // Without a cache, this small table's filter is read as a large table's would be.
         let db = fjall::Database::builder(dir.path()).cache_size(0).open()?;
         let receipts = db.keyspace("receipts", options)?;
+
         // The first table moves to the last level, and the next four are merged into it.
         for table in 0..5 {
             let mut batch = db.batch();
@@ -216,12 +220,14 @@ fn looking_up_a_new_id_does_not_read_a_whole_filter() {
                 std::thread::sleep(std::time::Duration::from_millis(10));
             }
         }
+
         let before = bytes_read();
         for n in 0..LOOKUPS {
             assert_eq!(receipts.get((1_000 * n + 1).to_be_bytes())?, None);
         }
         Ok((bytes_read() - before) / LOOKUPS)
     };
+
     let whole = per_lookup(fjall::KeyspaceCreateOptions::default).expect("a store");
     let ours = per_lookup(super::store::options).expect("a store");
     assert!(ours * 5 < whole, "{ours} bytes per lookup, against {whole}");

@@ -76,11 +76,13 @@ fn the_next_call_finishes_an_interrupted_deletion() {
     let giver = tempfile::tempdir().expect("a folder");
     let giver = open(giver.path());
     checkpoint(&giver, SHARD, 1..=20);
+
     for next in ["forget", "take", "checkpoint", "give"] {
         let dir = tempfile::tempdir().expect("a folder");
         let store = open(dir.path());
         checkpoint(&store, SHARD, 1..=9);
         checkpoint(&store, SHARD + 1, 1..=9);
+
         // The process stops just after deleting the mark.
         store.begin_forgetting(SHARD).expect("it is begun");
         drop(store);
@@ -88,6 +90,7 @@ fn the_next_call_finishes_an_interrupted_deletion() {
         assert_eq!(store.half_forgotten(), Ok(vec![SHARD]));
         assert_eq!(store.mark(SHARD), Ok(None));
         assert_eq!(indexes(&store).len(), 9, "they do not count");
+
         match next {
             "forget" => {
                 store.forget_shard(SHARD).expect("it is forgotten");
@@ -108,6 +111,7 @@ fn the_next_call_finishes_an_interrupted_deletion() {
                 assert!(indexes(&store).is_empty());
             }
         }
+
         assert_eq!(store.half_forgotten(), Ok(vec![]), "{next}");
         assert_eq!(store.receipt(SHARD, 9).expect("read").is_some(), next == "take");
         assert_eq!(store.receipt(SHARD + 1, 9).expect("read").map(|p| p.0), Some(9));
@@ -121,10 +125,9 @@ fn the_next_call_finishes_an_interrupted_deletion() {
 #[test]
 fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let dir = tempfile::tempdir().expect("a folder");
-    let first = dir.path().join("first");
-    let second = dir.path().join("second");
-    let first = open(&first);
-    let second = open(&second);
+    let first = open(&dir.path().join("first"));
+    let second = open(&dir.path().join("second"));
+
     // The senders' checkpoints have different boundaries.
     checkpoint(&first, SHARD, 1..=5);
     checkpoint(&first, SHARD, 6..=14);
@@ -138,29 +141,34 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
             assert!(beside.iter().any(|r| r.index == index), "entry {index}");
         }
     };
+
     let own = dir.path().join("own");
     let store = open(&own);
     checkpoint(&store, SHARD, 1..=4);
     take(&store, &pieces(&second, 4, 18));
     assert_eq!(store.reach(SHARD), Ok(18));
     drop(store);
+
     // Restart, and receive from a different sender.
     let store = open(&own);
     assert_eq!(store.reach(SHARD), Ok(18));
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
     take(&store, &pieces(&first, 4, 30));
     assert_eq!(store.reach(SHARD), Ok(30));
+
     // A local checkpoint is written before the transfer completes, which cancels the transfer.
     checkpoint(&store, SHARD, 5..=9);
     found_beside(&store, 9);
     assert_eq!(store.reach(SHARD), Ok(30));
     let late = store.taken(SHARD, 30).expect_err("it was interrupted");
     assert!(late.contains("a checkpoint has since been written"), "{late}");
+
     // The sender starts from an outdated position, so it sends records that the store already has.
     take(&store, &pieces(&first, 2, 30));
     assert_eq!(store.taken(SHARD, 25), Ok(30));
     found_beside(&store, 30);
     assert_eq!(store.reach(SHARD), Ok(30));
+
     // Buffered records that the transfer has already stored are not written twice.
     checkpoint(&store, SHARD, 10..=20);
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(30)));
@@ -171,10 +179,8 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
 #[test]
 fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     let dir = tempfile::tempdir().expect("a folder");
-    let giver = dir.path().join("giver");
-    let taker = dir.path().join("taker");
-    let giver = open(&giver);
-    let taker = open(&taker);
+    let giver = open(&dir.path().join("giver"));
+    let taker = open(&dir.path().join("taker"));
     let mut waiting = Waiting::default();
     let mut note = |index: u64, runs: &[u64]| {
         waiting.unmatched(UnmatchedRows::new(
@@ -185,6 +191,7 @@ fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
             |_| {},
         ));
     };
+
     // The 90 unmatched signals of one decision straddle the limit of 512 per stored value.
     for index in 1..=500 {
         note(index, &[0]);
@@ -192,11 +199,13 @@ fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     note(501, &Vec::from_iter(0..90));
     note(502, &[0]);
     write(&giver, SHARD, &mut waiting, 502);
+
     for has in [0, 300, 500] {
         taker.forget_shard(SHARD).expect("it is forgotten");
         write(&taker, SHARD, &mut Waiting::default(), has);
         take(&taker, &pieces(&giver, has, 502));
         assert_eq!(taker.taken(SHARD, 502), Ok(502));
+
         let mut found = Vec::new();
         let read = taker.unmatched(SHARD, (u64::MAX, 0), |signal| {
             found.push((signal.index, signal.run));

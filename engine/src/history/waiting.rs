@@ -200,6 +200,7 @@ impl Waiting {
             batch.unmatched.extend(newer);
             batch.bytes += old.bytes;
         }
+
         let taken = Arc::new(batch);
         self.taken = Some(taken.clone());
         taken

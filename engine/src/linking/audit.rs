@@ -31,6 +31,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
     let by_key: BTreeMap<(&str, &Identifier), &CustomerState> =
         records.iter().map(|record| ((&*record.workspace, &record.customer.key), record)).collect();
     let listed = listed_links(records);
+
     let mut found = Vec::new();
     for record in records {
         let workspace = &*record.workspace;
@@ -38,6 +39,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         let other = |key| by_key.get(&(workspace, key)).map(|other| &other.linking);
         let revision_of = |key| other(key).map_or(0, |other| other.revision);
         let mut report = |text: String| found.push(format!("{text} (workspace {workspace})"));
+
         if let RecordState::Pointer { to, revision } = &record.linking.state {
             let merge = (key.clone(), *revision);
             if !other(to).is_some_and(|other| other.adopted.contains(&merge)) {
@@ -46,6 +48,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
                 report(format!("{key} was unlinked from {to}, but still points to it"));
             }
         }
+
         for (adopted, revision) in &record.linking.adopted {
             if revision_of(adopted) < *revision {
                 report(format!(
@@ -53,6 +56,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
                 ));
             }
         }
+
         let links = record.customer.links.linked.iter();
         for link in links.filter(|_| record.linking.state == RecordState::Customer) {
             // Finishing the merge raises the revision by one, so a higher revision means that the

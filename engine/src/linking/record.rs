@@ -150,6 +150,7 @@ pub fn apply(
         // An erasure is handled by `tombstone::apply`, which replaces the whole record.
         Step::Erase(_) => return Ok(0),
     }
+
     record.linking.revision += 1;
     Ok(customers)
 }

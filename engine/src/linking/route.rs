@@ -115,7 +115,8 @@ impl<'a> Router<'a> {
         // The last imported signal was a duplicate, but its record may have been merged before it
         // fired the overdue timers. Tell the current customer that the import has ended, so that
         // they fire.
-        if let (Some(mut end), Reply::Receipt(v1::Receipt { duplicate: true, .. })) = (end, &reply)
+        if let Some(mut end) = end
+            && let Reply::Receipt(v1::Receipt { duplicate: true, .. }) = &reply
         {
             if let Input::Signal { sent, .. } = Arc::make_mut(&mut end) {
                 sent.set_history(v1::History::End);
@@ -136,6 +137,7 @@ impl<'a> Router<'a> {
         let Some(strongest) = route.identifiers.first() else {
             return Reply::Internal("a route has no identifier".into());
         };
+
         let mut routing = first_routing(route);
         let mut at = route.first.clone();
         let mut has_linked = false;
@@ -151,6 +153,7 @@ impl<'a> Router<'a> {
                     self.records.ask(record, signal.clone(), self.until).await
                 }
             };
+
             if let Some(claim) = routing.claim.take() {
                 self.complete(&claim, &at, &signal, &reply).await;
                 if matches!(reply, Reply::Link(Answer::Unlinked(_))) {
@@ -162,6 +165,7 @@ impl<'a> Router<'a> {
                     }
                 }
             }
+
             let waited = match reply {
                 Reply::Link(Answer::No) if routing.receipt_only => {
                     routing.receipt_only = false;
@@ -252,6 +256,7 @@ impl<'a> Router<'a> {
         let Some((strongest, weaker)) = identifiers.split_first() else {
             return Ok(conflicts);
         };
+
         for connecting in weaker {
             loop {
                 let ours = self.resolve(strongest).await?;
@@ -262,6 +267,7 @@ impl<'a> Router<'a> {
                 if is_same(&ours, &theirs) {
                     continue;
                 }
+
                 let found =
                     settings.conflict(&ours.customer, &theirs.customer, identifiers, connecting);
                 let reason = match found {

@@ -44,8 +44,11 @@ impl Delivery {
     }
 
     pub(super) fn add_to(self, event: &mut MessageEvent) {
-        (event.to, event.class, event.subject) = (self.to, self.class, self.subject);
-        (event.template_revision, event.language) = (self.revision, self.language);
+        event.to = self.to;
+        event.class = self.class;
+        event.subject = self.subject;
+        event.template_revision = self.revision;
+        event.language = self.language;
     }
 }
 

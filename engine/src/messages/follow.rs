@@ -101,6 +101,7 @@ impl<'a> Follower<'a> {
             }
             _ => {}
         }
+
         if let Some(packed) = decision.returned.as_ref().filter(|_| decision.is_expiry()) {
             for execution in unpack(packed)?.iter().flat_map(|record| &record.executions) {
                 self.take_over(workspace, execution);
@@ -111,6 +112,7 @@ impl<'a> Follower<'a> {
                 self.follow(decision, part, event);
             }
         }
+
         self.events.retain(|event| !event.channel.is_empty());
         // Ignore messages in expired history that is kept only for a timeline. Their opens and
         // clicks are gone, so they would distort every rate.
@@ -159,7 +161,8 @@ impl<'a> Follower<'a> {
         if action.kind.goes_to(Destination::Relay) {
             let fields = action.fields();
             let text = |name: &str| fields.get(name).map(Value::to_text).unwrap_or_default();
-            (message.channel, message.to) = (EMAIL.to_owned(), action.to.clone());
+            message.channel = EMAIL.to_owned();
+            message.to = action.to.clone();
             message.template = text("template");
             message.subject = text("subject").chars().take(SUBJECT_CHARS).collect();
         } else {
@@ -183,6 +186,7 @@ impl<'a> Follower<'a> {
             reason: reason.to_owned(),
             ..message.clone()
         };
+
         match &event.what {
             EventKind::Started { version, .. } => {
                 self.versions.insert(id, *version);
@@ -275,16 +279,19 @@ impl<'a> Follower<'a> {
         let Some((id, _)) = signal.id.split_once(suffix) else {
             return;
         };
+
         let email = xxh3_64(id.as_bytes());
         if signal.r#type == SENT_SIGNAL {
             self.signalled.insert(email);
             return;
         }
+
         let data: serde_json::Value = serde_json::from_slice(&signal.data).unwrap_or_default();
         let text = |name: &str| data[name].as_str().unwrap_or_default().to_owned();
         let first = decision.counted.as_ref().and_then(|c| c.engagement.as_deref());
         let is_feedback = signal.r#type == FEEDBACK;
         let is_complaint = data["complaint"] == true;
+
         for (kind, applies) in [
             (Kind::Opened, first.is_some_and(|first| first.opened)),
             (Kind::Clicked, first.is_some_and(|first| first.clicked)),
@@ -323,7 +330,8 @@ impl<'a> Follower<'a> {
 }
 
 fn identify(message: &mut MessageEvent, key: String) {
-    (message.email, message.id) = (xxh3_64(key.as_bytes()), key);
+    message.email = xxh3_64(key.as_bytes());
+    message.id = key;
 }
 
 /// Replays a customer's history, and calls `visit` for each decision within `indexes` that has
@@ -343,10 +351,12 @@ pub(crate) fn replay(
         let Some(decision) = decode(&record.bytes)?.filter(|one| one.workspace == workspace) else {
             return Ok(true);
         };
+
         let mut events = follower.add(&decision)?;
         if !indexes.contains(&record.index) {
             return Ok(true);
         }
+
         // Tracking links carry no address. If another record sent the email before a merge, look up
         // the address in that record's history.
         for event in &mut events {
@@ -392,6 +402,7 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     // These are fields of `v1.Event`: `started`, `action`, `settled`, `retried`, `unrendered` and
     // `migrated`.
     const FOLLOWED: [u32; 6] = [10, 19, 21, 34, 42, 120];
+
     let exists = |path: &[u32]| any(decision, path, &|_| Ok(true));
     let is_followed = |event: &[u8]| -> Result<bool, Unreadable> {
         for field in wire::fields(event) {
@@ -401,6 +412,7 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
         }
         Ok(false)
     };
+
     let is_needed = any(decision, &EVENTS, &is_followed)?
         || exists(&ENGAGEMENT)?
         || exists(&ADOPTION)?

@@ -59,6 +59,7 @@ async fn wake_due(shard: &Shard) {
         // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
+
     let _queueing = Queueing(context);
     let earlier = context.state.lock().audiences_due.earlier.clone();
     let mut horizon = Time(i64::MIN);
@@ -68,6 +69,7 @@ async fn wake_due(shard: &Shard) {
             horizon = now.plus(HORIZON);
             scan(context, horizon).await;
         }
+
         let (hashes, first) = {
             let due = &mut context.state.lock().audiences_due;
             (due.take(now, turns::REFRESHES, now.plus(RETRY)), due.first())
@@ -79,6 +81,7 @@ async fn wake_due(shard: &Shard) {
             let _ = tokio::time::timeout(sleep.min(SLEEP_MAX), earlier.notified()).await;
             continue;
         }
+
         let reader = context.clone();
         let read = move || records_due(&reader, &hashes, now);
         match context.env.executor.blocking(read).await {

@@ -59,7 +59,8 @@ pub(super) async fn run(shard: &Shard) {
                 tracing::error!(shard = shard.number, error, "cannot search for expired history");
                 false
             });
-            (known, quiet) = (periods, now..now.plus(if is_complete { ROUND } else { RETRY }));
+            known = periods;
+            quiet = now..now.plus(if is_complete { ROUND } else { RETRY });
         }
         tokio::time::sleep(TICK).await;
     }

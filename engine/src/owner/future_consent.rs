@@ -40,6 +40,7 @@ pub(super) async fn run(shard: &Shard, session: &Session) {
         if checked == Some(time) || shard.time_ahead().is_none() {
             continue;
         }
+
         let is_ahead =
             |record: &CustomerState, now: Time| resubscribed_at(&record.customer) > Some(now);
         match decide_all(shard, Input::BackdateConsent, is_ahead).await {

@@ -22,7 +22,10 @@ const ROUND_MAX: Duration = Duration::from_secs(86_400);
 /// Whether a record points to a customer who is still active. The record's history is then part of
 /// that customer's, and must be kept.
 async fn is_still_needed(context: &ShardContext, record: &CustomerState, retention: Span) -> bool {
-    let (Some(_), Some(records)) = (record.pointer(), context.remote.records()) else {
+    if record.pointer().is_none() {
+        return false;
+    }
+    let Some(records) = context.remote.records() else {
         return false;
     };
     let until = Instant::now() + limits::DEADLINE;
@@ -39,6 +42,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
     let Some(retention) = context.retention else {
         return std::future::pending().await;
     };
+
     let mut from = 0;
     loop {
         tokio::time::sleep(PAUSE).await;
@@ -51,6 +55,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
             tracing::error!(shard, error, "customers cannot be read for their retention");
             Vec::new()
         });
+
         for (hash, packed) in &found {
             let bucket = unpack(packed).unwrap_or_default();
             if let Some(customer) = due(&context, &bucket)
@@ -61,6 +66,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
                 let _ = customers.submit_inner(who, Arc::new(Input::Evict), Responder::none());
             }
         }
+
         from = found.last().map_or(0, |(hash, _)| hash.wrapping_add(1));
         if from == 0 {
             tokio::time::sleep(

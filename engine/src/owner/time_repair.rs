@@ -113,6 +113,7 @@ pub(super) async fn decide_all(
             return Ok(pass);
         };
         from = Bound::Excluded(*last);
+
         let reader = context.clone();
         let found =
             context.env.executor.blocking(move || records_ahead(&reader, &hashes, is_ahead));
@@ -125,6 +126,7 @@ pub(super) async fn decide_all(
             }
             replies.push(reply);
         }
+
         for reply in futures::future::join_all(replies).await {
             pass.found += 1;
             pass.refused += usize::from(!matches!(reply, Ok(Reply::Receipt(_))));

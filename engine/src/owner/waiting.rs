@@ -61,6 +61,7 @@ impl Shard {
                     }
                 }
             }
+
             let Some(next) = next else {
                 return is_complete;
             };
@@ -99,6 +100,7 @@ impl Shard {
                 *counts.entry(group).or_default() += 1;
             }
         });
+
         status.partial = !is_complete;
         for ((workspace, journey, kind), count) in counts {
             status.waiting.push(v1::WaitingMessages {
@@ -151,6 +153,7 @@ impl Shard {
         let shard = self.clone();
         let scope = pause.workspace.clone();
         let journey = pause.discard.clone().unwrap_or_default().journey;
+
         // List the messages first, so that messages which journeys create in response to the
         // discard are not discarded too.
         let listing = self.context.env.executor.blocking(move || {
@@ -176,6 +179,7 @@ impl Shard {
             messages
         });
         let messages = listing.await?;
+
         let until = Instant::now() + RUNNING_WITHIN;
         let mut count = 0;
         for batch in messages.chunks(AT_ONCE) {

@@ -88,6 +88,7 @@ pub(crate) fn find(
 ) -> Result<Option<(u64, Decision)>, ReadError> {
     let known = context.old_ids.lock().lists.get(&hash).cloned().unwrap_or_default();
     let mut indexes = known.indexes(id);
+
     if known.valid_until < now {
         let mut list = List::clone(&known);
         let margin = Span(context.dedup_window.0.min(INDEXED.0) / 2);
@@ -100,14 +101,17 @@ pub(crate) fn find(
             list.next = record.index;
             Ok(now.since(Time(outline.at)) >= margin)
         })?;
+
         list.ids.retain(|known| known.1 >= from);
         list.ids.sort_unstable();
         list.ids.dedup();
         list.ids.shrink_to_fit();
         list.valid_until = now.plus(margin);
+
         indexes = list.indexes(id);
         context.old_ids.lock().insert(hash, list);
     }
+
     for index in indexes.into_iter().filter(|index| *index >= from) {
         let mut decisions = decisions_at(context, hash, index)?.into_iter();
         if let Some(first) = decisions.find(|decision| decision.id_hash == Some(id)) {

@@ -90,16 +90,19 @@ pub(super) fn from_trace(
     let mut page = new_page(record, request);
     let state = context.state.lock();
     let wants_none = request.types.is_empty() && !request.all_types;
+
     // The record may have signals from before traces were kept.
     let since = state.traces.since();
     let mut is_complete = record.trace.events() < WHOLE_TRACE
         && notices(request).next().is_none()
         && (wants_none || record.recent.is_empty() || (since > 0 && record.first_index >= since));
+
     for step in sojourn_paths::steps(record.trace.bytes()) {
         page.earliest = Some(page.earliest.map_or(step.time, |time| time.min(step.time)));
         if wants_none {
             break;
         }
+
         let kind = state.traces.types().get((step.activity as usize).wrapping_sub(1));
         is_complete &= kind.is_some();
         if let Some(kind) = kind
@@ -114,6 +117,7 @@ pub(super) fn from_trace(
             });
         }
     }
+
     (page, is_complete && !lacks_messages)
 }
 
@@ -127,20 +131,24 @@ fn from_history(
     let mut bytes = 0;
     let mut count = 0;
     let mut previous = 0;
+
     let mut follower = needs_messages(context, request).then(|| Follower::new(context));
     let from = request.from.max(record.complete_from());
     // To collect messages, replay from the start: an action that completes on this page may have
     // been created on an earlier one.
     let start = if follower.is_some() { 0 } else { from };
     let skipped = if follower.is_some() { &[] } else { EFFECTS };
+
     decisions(context, hash, record, start, |index, encoded| {
         if index > previous && (bytes >= PAGE_BYTES || count >= PAGE_DECISIONS) {
             page.next = Some(index);
             return Ok(false);
         }
         if index >= from {
-            (previous, count) = (index, count + 1);
+            previous = index;
+            count += 1;
         }
+
         if follower.is_none() && !may_add_to(&page, request, encoded)? {
             return Ok(true);
         }
@@ -149,10 +157,12 @@ fn from_history(
         if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
+
         let events = follower.as_mut().map(|follower| follower.add(&decision)).transpose()?;
         if index < from {
             return Ok(true);
         }
+
         let mut signal = match decision.cause {
             Cause::Signal(sent)
                 if !decision.traced
@@ -168,6 +178,7 @@ fn from_history(
             }
             _ => None,
         };
+
         for event in events.into_iter().flatten() {
             if request.messages {
                 bytes += event.encoded_len();
@@ -181,6 +192,7 @@ fn from_history(
                 ));
             }
         }
+
         if let Some(sent) = signal {
             let occurred = decision.occurred.0;
             page.earliest = Some(page.earliest.map_or(occurred, |time| time.min(occurred)));

@@ -72,7 +72,8 @@ impl Counts {
         if day > self.day {
             self.day = day;
             for used in [&mut self.own, &mut self.reported, &mut self.others] {
-                (used.moves, used.actions) = (0, 0);
+                used.moves = 0;
+                used.actions = 0;
             }
         }
         self
@@ -112,9 +113,12 @@ impl Meters {
             if is_future_day(counts.day, now) {
                 *counts = Counts { reserved_moves: counts.reserved_moves, ..Counts::default() };
             }
+
             let elapsed = now.since(counts.measured_at).seconds().max(1.0);
             counts.own.signals_per_second = (counts.signals as f64 / elapsed).ceil() as u64;
-            (counts.signals, counts.measured_at) = (0, now);
+            counts.signals = 0;
+            counts.measured_at = now;
+
             let own = counts.own;
             // An unchanged rate is reported again so that it does not expire.
             if own != counts.reported || own.signals_per_second > 0 {
@@ -158,7 +162,9 @@ impl Meters {
                     senders += u64::from(!is_own);
                 }
             }
-            (counts.reported, counts.others, counts.other_senders) = (reported, others, senders);
+            counts.reported = reported;
+            counts.others = others;
+            counts.other_senders = senders;
         }
         self.synced.store(true, Ordering::Release);
     }
@@ -216,24 +222,29 @@ impl Meter {
         now: Time,
     ) -> Result<(), Duration> {
         const SECOND: i128 = 1_000_000_000;
+
         let mut counts = self.counts.lock();
         counts.advance(today);
         let previous = std::mem::replace(&mut counts.offered_at, now);
         if counts.rate_limit != limit || previous.since(now) > TOLERANCE {
-            (counts.rate_limit, counts.paid_at) = (limit, 0);
+            counts.rate_limit = limit;
+            counts.paid_at = 0;
         }
+
         let left = limit.saturating_sub(counts.others.signals_per_second);
         let share = SECOND * i128::from(counts.other_senders + 1) / i128::from(limit);
         let interval = match left {
             0 => share,
             left => share.min(SECOND / i128::from(left)),
         };
+
         let now = i128::from(now.0) * 1_000;
         let paid_at = counts.paid_at.max(now);
         let wait = paid_at - now - (SECOND - interval).max(0);
         if wait > 0 {
             return Err(Duration::from_nanos(u64::try_from(wait).unwrap_or(u64::MAX)));
         }
+
         counts.paid_at = paid_at + interval * i128::from(count);
         counts.signals += count;
         Ok(())

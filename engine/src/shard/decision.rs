@@ -175,6 +175,7 @@ impl Decision {
         let customer = identifier_from(need(message.customer, "the customer of a decision")?);
         let hash = crate::erasure::hash_of(&message.workspace, &customer);
         let cause = need(message.cause.and_then(|c| c.cause), "the cause of a decision")?;
+
         let mut parts = Vec::with_capacity(message.parts.len());
         for p in message.parts {
             let at = p.at.map_or(at, Time);
@@ -191,6 +192,7 @@ impl Decision {
                 fate: p.fate.map(bare_fate_from),
             });
         }
+
         Ok(Decision {
             id: need(message.id, "the id of a decision")?.into(),
             previous: message.previous.map(Into::into),

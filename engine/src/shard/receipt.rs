@@ -45,6 +45,7 @@ fn with_parts(
         stored::cause::Cause::Command(c) => (c.id.clone(), String::new()),
         _ => (String::new(), String::new()),
     };
+
     v1::Receipt {
         signal_id,
         source,
@@ -77,11 +78,8 @@ pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal
 /// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is
 /// never stored.
 pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
-    let (stored::cause::Cause::Signal(recorded), Input::Signal { sent, .. }) =
-        (&decision.cause, input)
-    else {
-        return false;
-    };
+    let stored::cause::Cause::Signal(recorded) = &decision.cause else { return false };
+    let Input::Signal { sent, .. } = input else { return false };
     let exact = || v1::Signal { exact_time: true, ..recorded.clone() };
     *recorded == **sent || (sent.exact_time && exact() == **sent)
 }

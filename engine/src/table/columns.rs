@@ -61,10 +61,12 @@ impl<'a> Columns<'a> {
         if !self.reads_signals() {
             return Ok(());
         }
+
         let unreadable = |why| Unreadable { what: "the data of a signal", why };
         self.texts.iter_mut().for_each(String::clear);
         let data = field(signal, 6)?.bytes;
         self.sources.read_fields(data, &mut self.texts).map_err(unreadable)?;
+
         let kind = if self.condition_types.is_empty() { "" } else { field(signal, 3)?.text()? };
         let mut conditions = self
             .condition_types
@@ -81,6 +83,7 @@ impl<'a> Columns<'a> {
                 }
             }
         }
+
         for (column, text) in self.values.iter().zip(&self.texts) {
             put_value(to, *column, text);
         }

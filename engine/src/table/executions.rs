@@ -141,6 +141,7 @@ impl Executions {
         if index.is_none() && part.origin.is_some() {
             index = Some(self.start(decided, &part, 0, names)?);
         }
+
         let time = decided.outline.occurred;
         let input = |values| Row::Input { time, values };
         let mut current = input(decided.values);
@@ -152,6 +153,7 @@ impl Executions {
         let mut may_have_reached = false;
         let mut waiting = Vec::new();
         let mut ends = None;
+
         for event in fields(bytes) {
             let event = event?;
             let Some(what) = kind_of(event)? else {
@@ -201,11 +203,13 @@ impl Executions {
                 number => has_reached |= SIGNS_OF_SIGNAL.contains(&number),
             }
         }
+
         let has_reached = has_reached || may_have_reached && decided.is_first(bytes, part.journey);
         let had_ended = index.is_some_and(|index| self.all[index].ending != Ending::InProgress);
         if (had_ended || !has_reached) && !is_taken(current) {
             current = input(Values::default());
         }
+
         if part.has_events {
             self.flush(index, current, &mut waiting);
         }
@@ -284,6 +288,7 @@ impl Executions {
                 (crate::erasure::hash_of(decided.workspace, &key), origin.run)
             }
         };
+
         let header = Row::Execution {
             journey: names.number(part.journey),
             id: ExecutionId { customer, slot, run },
@@ -292,6 +297,7 @@ impl Executions {
         };
         let mut rows = Vec::with_capacity(128);
         header.write(&mut rows);
+
         self.indexes.insert((slot, part.run), self.all.len());
         self.all.push(Execution { rows, idle_input: None, ending: Ending::InProgress });
         Ok(self.all.len() - 1)

@@ -135,6 +135,7 @@ impl Row<'_> {
             bytes.iter().for_each(|bytes| put_bytes(to, bytes));
         };
         let wide = i64::cast_unsigned;
+
         match *self {
             Row::Customer { identifier, name } => {
                 put(0, &[], &[], &[identifier.as_bytes(), name.as_bytes()])

@@ -42,6 +42,7 @@ impl States<'_> {
         if state.workspace != self.workspace {
             return None;
         }
+
         let customer = &state.customer;
         let identifier = customer.key.name.as_str();
         let name = customer.key.value.as_str();
@@ -49,12 +50,14 @@ impl States<'_> {
         for linked in customer.owned().skip(1).filter(|_| self.with_links) {
             Row::Linked(customer_hash(self.workspace, linked)).write(to);
         }
+
         self.attributes(customer, columns);
         for &(column, split) in &columns.splits {
             if let Some(found) = customer.assignment(&split.journey, &split.split) {
                 put_value(&mut self.values, column, &found.group);
             }
         }
+
         Some(Record {
             identifier,
             name,
@@ -73,10 +76,12 @@ impl States<'_> {
         if field(state, 1)?.bytes != self.workspace.as_bytes() {
             return Ok(None);
         }
+
         let key = field(state, 2)?.bytes;
         let identifier = field(key, 1)?.text()?;
         let name = field(key, 2)?.text()?;
         let start = self.start(identifier, name, to);
+
         let mut trace: &[u8] = &[];
         let is_wanted = |name: &str| columns.attributes.iter().any(|(_, wanted)| *wanted == name);
         let mut attributes = Vec::new();
@@ -94,6 +99,7 @@ impl States<'_> {
                 _ => {}
             }
         }
+
         // A requested attribute shares its name with an identifier. Decode the whole customer, so
         // that `Customer::field` can choose between them.
         if wants_identifier {

@@ -154,6 +154,7 @@ impl TestReplica {
         let mut timelines = Vec::new();
         let mut receipts = Vec::new();
         let mut customers = Vec::new();
+
         for n in 0..n {
             let hash = TestReplica::hash_of(n);
             let records = read::records(self, hash, 0).expect("they can be read");
@@ -170,11 +171,13 @@ impl TestReplica {
             timelines.push(records.into_iter().map(|r| (r.index, r.sub, r.bytes)).collect());
             customers.push(read::bucket(self, hash).expect("it can be read").0);
         }
+
         let all = (u64::MAX, u64::MAX, u32::MAX);
         let ended = read::ended(self, (0, 0, 0), all, usize::MAX)
             .expect("they can be read")
             .into_iter()
             .map(|e| (e.key, (*e.execution).clone()));
+
         let mut unmatched: Vec<stored::UnmatchedSignal> = Vec::new();
         let waiting = self.machine.state.lock().waiting.unmatched_before((u64::MAX, 0), usize::MAX);
         for note in &waiting {
@@ -186,6 +189,7 @@ impl TestReplica {
             true
         });
         read.expect("they can be read");
+
         Everything {
             hash: self.machine.hash(),
             timelines,
@@ -204,7 +208,8 @@ impl TestReplica {
         assert_eq!(mine.receipts, theirs.receipts);
         assert_eq!(mine.unmatched, theirs.unmatched);
         assert!(mine == theirs, "they differ");
-        let (mine, theirs) = (self.machine.state.lock(), other.machine.state.lock());
+        let mine = self.machine.state.lock();
+        let theirs = other.machine.state.lock();
         assert_eq!(mine.counters, theirs.counters);
         assert_eq!(
             (mine.customers, mine.evicted, mine.ignored, mine.catalog),
@@ -281,6 +286,7 @@ impl Shop {
         let hash = customer_hash("default", &key);
         let (bucket, returned) = read::bucket(on, hash).expect("it can be read");
         let known = customer_of(&bucket, "default", &key);
+
         self.counter += 1;
         let at = self.began.plus(Span(i64::try_from(self.counter).expect("few")));
         let sent = v1::Signal {
@@ -306,6 +312,7 @@ impl Shop {
             "leaves" => stored::cause::Cause::Leave(stored::LeaveCause::default()),
             _ => stored::cause::Cause::Signal(sent),
         };
+
         let moment = Moment::of(&signal, at);
         let active = known.and_then(|k| k.executions.first());
         let runs = known.map_or(0, |k| k.customer.runs.iter().map(|r| r.run).max().unwrap_or(0));
@@ -322,6 +329,7 @@ impl Shop {
                 (e.run, events.expect("it is decided"))
             }
         };
+
         let part = DecisionPart {
             origin: None,
             journey: "visits".to_owned(),
@@ -365,7 +373,8 @@ pub struct TestShard {
 /// Encodes an entry whose decisions were made by this term's leader.
 pub fn body_of(mut decisions: Vec<Decision>, (term, node): (u64, u64)) -> Bytes {
     for decision in &mut decisions {
-        (decision.id.term, decision.id.node) = (term, node);
+        decision.id.term = term;
+        decision.id.node = node;
     }
     let entry = stored::Decisions {
         decisions: decisions.iter().map(Decision::encode).collect(),

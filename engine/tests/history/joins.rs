@@ -13,6 +13,7 @@ const CUSTOMERS: usize = 40;
 fn joined(source: &mut TestShard, joins: &TestReplica) {
     source.follow_all(joins);
     joins.is_like(&source.first, CUSTOMERS);
+
     // Reload the evicted customers from the new replica, and evict some again.
     let evicted: Vec<usize> = (0..CUSTOMERS)
         .filter(|n| {
@@ -29,11 +30,13 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
         .map(|n| read::bucket(joins, TestReplica::hash_of(*n)).expect("there").1)
         .collect();
     assert!(mine.iter().all(Option::is_some));
+
     source.send(evicted.clone(), "shop.opened");
     source.send(evicted.clone(), "shop.closed");
     source.send(evicted.into_iter().take(2), "leaves");
     source.follow_all(joins);
     joins.is_like(&source.first, CUSTOMERS);
+
     let before = joins.machine.history_upto();
     joins.checkpoint();
     source.first.checkpoint();
@@ -160,16 +163,19 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     let back = TestReplica::new();
     source.follow(&back, 9);
     back.checkpoint();
+
     source.usual();
     source.send([6, 7], "shop.opened");
     source.send([7], "shop.closed");
     source.send([7], "leaves");
+
     let snapshot = source.first.checkpoint();
     let pieces = source.first.pieces(back.machine.history_upto(), snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
     for piece in &pieces[..pieces.len() - 1] {
         back.machine.take_history(piece).expect("it is taken");
     }
+
     // The partial transfer has no effect, and is invisible to reads.
     let reference = TestReplica::new();
     source.follow(&reference, 9);
@@ -180,6 +186,7 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
             |of: &TestReplica| read::records(of, hash, 0).expect("they can be read").len();
         assert_eq!(records(&back), records(&reference));
     }
+
     // The replica catches up from the log instead, with a checkpoint and a restart along the way.
     source.follow(&back, 21);
     back.checkpoint();
@@ -188,15 +195,14 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     let refused = back.machine.history_after(None, position(21));
     let why = refused.err().expect("its indexes are ahead");
     assert!(why.contains("the next checkpoint fixes this"), "{why}");
-    let state = {
-        let (at, chunks) = back.checkpoint();
-        (at, chunks)
-    };
+
+    let state = back.checkpoint();
     let back = back.reopen();
     back.install(&state).expect("its own checkpoint");
     back.store().sound().expect("nothing is lost");
     source.follow_all(&back);
     back.is_like(&source.first, CUSTOMERS);
+
     back.checkpoint();
     back.is_like(&source.first, CUSTOMERS);
     joined(&mut source, &back);
@@ -207,6 +213,7 @@ fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
 fn a_partial_transfer_is_replaced_by_another_senders() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
+
     // The two senders checkpoint at different positions, so their pieces have different boundaries.
     let second = TestReplica::new();
     let back = TestReplica::new();
@@ -223,11 +230,13 @@ fn a_partial_transfer_is_replaced_by_another_senders() {
     source.follow_all(&second);
     let at = second.checkpoint().0;
     let snapshot = source.first.checkpoint();
+
     let has = back.machine.history_upto();
     let pieces = second.pieces(has, at);
     for piece in &pieces[..pieces.len() / 2] {
         back.machine.take_history(piece).expect("it is taken");
     }
+
     let back = back.reopen();
     back.take(&source.first, snapshot.0);
     back.install(&snapshot).expect("it is installed");
@@ -332,12 +341,14 @@ fn a_forgotten_shard_can_be_joined_again() {
     let place = TestReplica::new();
     place.take(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
+
     let mut gone = place.reopen();
     for _ in 0..2 {
         gone.store().forget_shard(SHARD).expect("it is forgotten");
         assert_eq!(gone.store().half_forgotten(), Ok(vec![]));
         assert_eq!(gone.store().shards(), Ok(vec![]));
         assert_eq!(gone.machine.history_upto(), None);
+
         gone.machine.restore_begin();
         gone.machine.restore_end(None).expect("nothing to restore");
         for n in 0..CUSTOMERS {
@@ -355,8 +366,10 @@ fn a_forgotten_shard_can_be_joined_again() {
         for (index, id) in source.first.ids() {
             assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
         }
+
         gone = gone.reopen();
     }
+
     gone.machine.restore_begin();
     gone.machine.restore_end(None).expect("nothing to restore");
     gone.take(&source.first, snapshot.0);

@@ -57,6 +57,7 @@ fn invalid_history_is_refused_without_effect() {
         panic!("{} pieces", pieces.len());
     };
     let good = opened(piece);
+
     let garbage = Bytes::from_static(b"\xff\xff\xff");
     let cases: Vec<(&str, Vec<u8>)> = vec![
         ("expected more than 5", Vec::new()),
@@ -150,16 +151,19 @@ fn invalid_history_is_refused_without_effect() {
             }),
         ),
     ];
+
     let place = TestReplica::new();
     for (words, bad) in cases {
         let why = place.machine.take_history(&bad).expect_err(&format!("refused: {words}"));
         assert!(why.contains(words), "{words:?} is not in: {why}");
         assert!(!why.contains('\n') && !why.ends_with('.'), "{why}");
+
         let why = place.machine.history_taken(snapshot.0).expect_err("nothing counts");
         assert!(why.contains("a piece was refused"), "{why}");
         assert_eq!(place.machine.history_upto(), None);
         place.store().each_record(SHARD, |_, r| panic!("{r:?}")).expect("there are none");
     }
+
     // A valid transfer still succeeds afterwards.
     place.take(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
@@ -175,16 +179,20 @@ fn a_transfer_needs_every_piece_in_order() {
     let pieces = source.first.pieces(None, snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
     assert!(pieces.iter().all(|p| p.len() < 300 << 10));
+
     let place = TestReplica::new();
     let take = |n: usize| place.machine.take_history(&pieces[n]);
     let taken = || place.machine.history_taken(snapshot.0);
+
     assert!(take(1).is_err_and(|why| why.contains("no transfer is in progress")));
     take(0).expect("the first");
     assert!(take(2).is_err_and(|why| why.contains("expected piece 1")));
     assert!(take(1).is_err_and(|why| why.contains("expected piece 0")));
+
     take(0).expect("the first");
     take(1).expect("the second");
     assert!(taken().is_err_and(|why| why.contains("its mark is missing")));
+
     // Repeat the transfer from the start, twice.
     for _ in 0..2 {
         for n in 0..pieces.len() {
@@ -195,6 +203,7 @@ fn a_transfer_needs_every_piece_in_order() {
     let why = place.machine.history_taken(further);
     assert!(why.is_err_and(|why| why.contains(&format!("expected {} at least", further.index))));
     assert_eq!(place.machine.history_upto(), None);
+
     for n in 0..pieces.len() {
         take(n).expect("in order");
     }
@@ -253,6 +262,7 @@ fn a_transfer_is_a_snapshot_from_its_start() {
     source.shop.padding = 6_000;
     source.usual();
     let snapshot = source.first.checkpoint();
+
     let mut given = source
         .first
         .machine
@@ -262,6 +272,7 @@ fn a_transfer_is_a_snapshot_from_its_start() {
     let place = TestReplica::new();
     let first = given.next_piece().expect("read").expect("a piece");
     place.machine.take_history(&first).expect("it is taken");
+
     // Meanwhile, customers are reloaded and evicted, checkpoints are written, and a day of receipts
     // expires.
     let back: Vec<usize> = (0..30).filter(|n| n % 10 > 5).collect();
@@ -272,12 +283,14 @@ fn a_transfer_is_a_snapshot_from_its_start() {
     source.first.store().expire(SHARD, later, keep()).expect("they expire");
     let id = source.first.ids()[0];
     assert_eq!(source.first.store().receipt(SHARD, id.1), Ok(None));
+
     while let Some(piece) = given.next_piece().expect("it can be read") {
         place.machine.take_history(&piece).expect("it is taken");
     }
     place.machine.history_taken(snapshot.0).expect("all of it");
     assert_eq!(place.machine.history_upto(), Some(snapshot.0));
     place.install(&snapshot).expect("it is installed");
+
     let reference = TestReplica::new();
     source.follow(&reference, snapshot.0.index);
     place.is_like(&reference, 30);

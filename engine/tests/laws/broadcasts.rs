@@ -47,7 +47,8 @@ pub fn send(engine: &mut Engine, name: &str) {
         let until = Instant::now() + Duration::from_secs(60);
         owner::answer(&engine.shard, &request, &Semaphore::new(1), until).await
     });
-    (batch.attempt, batch.total) = (1, Some(listed.unwrap().total));
+    batch.attempt = 1;
+    batch.total = Some(listed.unwrap().total);
     batch.set_state(BatchState::Running);
     engine.change_catalog(|catalog| catalog.change_broadcast(change.clone()));
     engine.run(tokio::time::advance(Duration::from_secs(1)));
@@ -74,7 +75,8 @@ pub fn send(engine: &mut Engine, name: &str) {
     batch.set_state(BatchState::Completed);
     batch.counts = Some(Default::default());
     broadcast.set_state(BroadcastState::Sent);
-    (batch.ended_at, broadcast.ended_at) = (Some(now.0), Some(now.0));
+    batch.ended_at = Some(now.0);
+    broadcast.ended_at = Some(now.0);
     engine.change_catalog(|catalog| catalog.change_broadcast(change));
 }
 

@@ -68,14 +68,15 @@ impl Engine {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(b"laws"));
-        let runtime = builder.enable_time().start_paused(true).build();
-        let runtime = runtime.expect("a runtime");
+        let runtime = builder.enable_time().start_paused(true).build().expect("a runtime");
+
         // Start a millisecond early, because a leadership dates its decisions after its first log
         // entry, and scripts must be able to decide at exactly `script::start()`.
         let clock = Arc::new(AtomicI64::new(script::start().0 - 1_000));
         let views = watch::Sender::default();
         let may_own = watch::Sender::new(true);
         let surroundings = Arc::new(Surroundings::default());
+
         let (host, shard) = runtime.block_on(async {
             sojourn_cluster::runtime::tick_from(Instant::now());
             let executor = Executor::Tasks { write_takes: Arc::new(Duration::default) };
@@ -86,6 +87,7 @@ impl Engine {
             };
             let config = HostConfig { node: 1, ..HostConfig::default() };
             let host = Host::open_with(config, disks).await.expect("a host");
+
             let history = Arc::new(Store::in_memory(Arc::default()).expect("a history"));
             let keep =
                 Keep { ended: None, window: Span::from_seconds(3_650 * 86_400), bytes: u64::MAX };
@@ -93,6 +95,7 @@ impl Engine {
             let clock = Clock::Given(Arc::new(move || (Time(now.load(Relaxed)), true)));
             let env = ShardEnv { clock, executor };
             let machine = Arc::new(ShardMachine::new(0, history, keep, env));
+
             let group = host.open_group(GroupId::of_shard(ShardId(0)), machine.clone(), vec![1]);
             let shard = Shard::new(ShardParts {
                 group: group.await.expect("a group"),
@@ -108,10 +111,12 @@ impl Engine {
             });
             (host, shard)
         });
+
         let records = surroundings.records.clone();
         let stop = CancellationToken::new();
         records.0.get_or_init(|| Arc::downgrade(&shard));
         runtime.spawn(shard.clone().run(stop.clone()));
+
         let mut engine = Engine {
             shard,
             records,
@@ -138,13 +143,15 @@ impl Engine {
         let identity = script::identity();
         let by = By { actor: "simulation".to_owned(), reason: String::new() };
         let id = self.applied().to_string();
+
         match step {
             Step::Advance(to) => self.advance(*to),
             Step::Publish(name, text) => self.change_catalog(|catalog| {
                 let key = (WORKSPACE.to_owned(), (*name).to_owned());
                 let journey = catalog.journeys.entry(key).or_default();
                 journey.live += 1;
-                (journey.live_position, journey.live_at) = (catalog.position, at);
+                journey.live_position = catalog.position;
+                journey.live_at = at;
                 journey.versions.push(stored::CatalogVersion {
                     version: journey.live,
                     text: text.clone(),

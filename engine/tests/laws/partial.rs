@@ -86,18 +86,21 @@ fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
         // Skip merged customers. Reading their other records blocks, which this single-threaded
         // runtime cannot do.
         records.retain(|r| r.pointer().is_none() && r.customer.links.linked.is_empty());
+
         for record in &records {
             let hash = record.id().hash;
             let now = record.changed_at();
             for audience in previewed.all().iter().map(|saved| &saved.audience) {
                 let index = audiences(&engine).with(audience.clone(), now);
                 let whole = caught_up(context, &index, hash, record, now).expect("a history");
+
                 let mut partial = decoded(record, Detail::Verdict(audience));
                 if !audience.measures().is_empty() {
                     let fill = index.fill_for(audience, &partial.customer);
                     let fill = filled(context, fill, hash, &partial).expect("a history");
                     index.take_fill(Arc::make_mut(&mut partial.customer), fill, now);
                 }
+
                 let found = audience.verdict(&partial.customer, now);
                 let expected = audience.verdict(&whole, now);
                 if found != expected {

@@ -65,6 +65,7 @@ pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
         let pair = random.some(&[0, 1, 2], 2);
         let from = customer(pair[0]);
         let into = customer(pair[1]);
+
         let mut signal = script::signal(&number.to_string(), random.pick(&KINDS), &from);
         let age = if punctual { 0 } else { random.pick(&[0, 0, 0, HOUR, 2 * DAY, 9 * DAY]) };
         signal.time = Some(now.plus(Span::from_seconds(-age)));
@@ -79,6 +80,7 @@ pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
             "plan": random.one_in(3).then(|| random.pick(&PLANS)),
             "trial_ends": random.one_in(6).then(|| now.plus(PERIOD).to_string()),
         }));
+
         let ends_import = signal.history && random.one_in(2);
         steps.extend([Step::Advance(now), Step::Send(signal)]);
         steps.extend(ends_import.then_some(END));
@@ -149,6 +151,7 @@ fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
         })
     }));
     setup.push(audience("readers", "customer.email != '1@example.org'"));
+
     ask_before_and_after(&setup, |random| {
         let mut steps = definitions(random, "web.signup");
         steps.push(audience("mailed", "count(email.sent, 9d) == 1"));
@@ -271,11 +274,13 @@ fn idle_never_fires_for_an_active_customer() {
         let mut checked = 0;
         let mut texts = Vec::new();
         let mut versions = BTreeMap::new();
+
         for (number, step) in steps.iter().enumerate() {
             if let Step::Publish(_, text) = step {
                 texts.push(text);
             }
             perform(&mut engine, step);
+
             let decisions = engine.decisions().split_off(checked);
             checked += decisions.len();
             let parts = decisions.iter().flat_map(|d| d.parts.iter().map(move |part| (d, part)));
@@ -310,6 +315,7 @@ fn idle_never_fires_for_an_active_customer() {
         }
         Ok(())
     });
+
     assert!(fired >= crate::seeds().count() / 2, "`idle` fired only {fired} times");
 }
 

@@ -72,6 +72,7 @@ impl Operation {
         let state = executions
             .filter(|e| !e.is_ended())
             .min_by_key(|e| (&e.journey, &e.instance, e.run))?;
+
         let what = match self {
             Operation::Plain(what) => what.clone(),
             Operation::Task(nth, result) => {
@@ -84,6 +85,7 @@ impl Operation {
                 }
             }
         };
+
         let command = Command {
             id: format!("{now}/{}/{}", state.id(WORKSPACE), state.next),
             actor: "test".to_owned(),
@@ -141,6 +143,7 @@ fn redeliver(script: &mut Vec<Step>, random: &mut Random) {
 /// signals.
 pub fn journeys(random: &mut Random) -> Vec<Step> {
     use scenario::Operation::*;
+
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
     let mut import = || {
         let rows = (0..1 + random.below(5)).map(|_| Row::random(random));
@@ -152,6 +155,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
     }
     let disguise =
         Disguise { renamed: random.one_in(2), padded: random.one_in(2), ..Disguise::default() };
+
     // Give version 2 different signal patterns, so that the migration has to read earlier signals.
     let mut next = scenario.journey.clone();
     let ways = next.stages.iter_mut().flat_map(|stage| &mut stage.ways);
@@ -178,6 +182,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         })
     };
     let command = |who, what| Step::Command(customer(who), Operation::Plain(what));
+
     let mut script = vec![
         Step::ContactPolicy(scenario.policy),
         Step::Publish("j", scenario.journey.text(Disguise::default())),
@@ -185,6 +190,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         // recorded, because that decides whether a redelivery is a duplicate.
         send("early", "a", &Row::random(random), None),
     ];
+
     for scenario::Step { at, who, what } in scenario.steps {
         script.push(Step::Advance(time(at)));
         match what {
@@ -215,6 +221,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         }
         redeliver(&mut script, random);
     }
+
     script.push(Step::Advance(time(7 * DAY)));
     script
 }
@@ -235,13 +242,16 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
     };
     let rules =
         |name| format!("entry: [{{ joins: {name}, per_day: 99 }}]\nexit: [{{ leaves: {name} }}]");
+
     let mut script = Vec::from(NAMES.map(|name| journey(name, &rules(name), "")));
+
     // Only signals change this audience, so no two customers compete for a place under the entry
     // cap at the same instant.
     let paying = "audience: paying\nwhen: customer.plan == 'pro'\nsettle: 0s";
     script.push(Step::SaveAudience("paying", paying.to_owned()));
     let capped = "entry: [{ joins: paying, per_day: 1, at_most: 2 }]";
     script.push(journey("paying", capped, ""));
+
     let mut later = vec![
         journey("renewal", "entry: [{ date: customer.renews, every: month, per_day: 99 }]", ""),
         journey(
@@ -250,6 +260,7 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
             "{ to: done, when: \"customer.plan == 'pro' && happened('app.view')\" }, ",
         ),
     ];
+
     let customer = |n: usize| Identifier::new(IDENTIFIERS[n], "ann").expect("an identifier");
     let mut now = start();
     for step in steps::generate(random) {
@@ -259,7 +270,8 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
                 let mut signal =
                     signal(&sent.number.to_string(), sent.kind, &customer(sent.customer));
                 signal.identifiers.extend(sent.links.map(customer));
-                (signal.time, signal.history) = (Some(after(-sent.age)), sent.history);
+                signal.time = Some(after(-sent.age));
+                signal.history = sent.history;
                 signal.data = object(json!({ "total": sent.total }));
                 signal.attributes = object(json!({
                     "plan": sent.plan,
@@ -283,6 +295,7 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
             }
             steps::Step::Sweep => continue,
         });
+
         if matches!(script.last(), Some(Step::Send(sent)) if sent.identifiers.len() > 1) {
             // Advance the clock after a merge, because the engine uses time to distinguish the
             // signal that caused it from later ones.
@@ -296,6 +309,7 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
             _ => {}
         }
     }
+
     script.push(Step::Advance(now.plus(Span::from_seconds(8 * DAY))));
     script
 }

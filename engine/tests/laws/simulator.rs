@@ -177,6 +177,7 @@ fn perform(
     let view = engine.shard.view();
     // Compiling takes much of a script's time, so both sides share the definitions.
     let catalog = view.workspace_or_empty(WORKSPACE);
+
     match step {
         Step::Advance(to) => simulation.advance(*to),
         Step::Publish(name, _) => {
@@ -197,6 +198,7 @@ fn perform(
             let outcome = simulation.signal(signal);
             seen.extend(outcome.duplicate.then(|| "duplicate".to_owned()));
             seen.extend(outcome.parts.iter().map(|p| p.fate.word().to_owned()));
+
             let simulated = outcome.parts.into_iter().map(|p| {
                 (
                     p.journey,

@@ -26,7 +26,9 @@ fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     let mut events = events.to_vec();
     for event in &mut events {
         if let EventKind::Started { journey: j, instance: i, run: r, .. } = &mut event.what {
-            (*j, *i, *r) = (journey.to_owned(), instance.map(str::to_owned), run);
+            *j = journey.to_owned();
+            *i = instance.map(str::to_owned);
+            *r = run;
         }
     }
     DecisionPart {
@@ -55,6 +57,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
         let mut begun = owner.decide(WAY[0]);
         let started = begun.parts[0].events.clone();
         begun.parts = FOUR.map(|which| part_of(&started, which)).into();
+
         let mut state = ShardState::default();
         take(&mut state, 1, &begun, &begun.encode());
         if let Some(n) = quarantined {
@@ -68,6 +71,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
                 index: 1,
             });
         }
+
         let next = owner.decide(WAY[1]);
         let mut last = begun.id;
         for (index, which) in (2..).zip(FOUR) {
@@ -80,6 +84,7 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             if quarantined != Some(n) {
                 expected[n] += next.parts[0].events.len() as u64;
             }
+
             let id = DecisionId { counter: 100 + index, ..next.id };
             let decision = Decision {
                 id,
@@ -89,12 +94,14 @@ fn a_decision_changes_only_its_own_unquarantined_executions() {
             };
             let applied = take(&mut state, index, &decision, &decision.encode());
             assert_eq!(applied, Verdict::Applied { index, sub: 0 });
+
             let now = known(&state);
             assert_eq!(seen(&now), expected, "{which:?}, quarantined {quarantined:?}");
             let (journey, instance, run) = which;
             let found = now.quarantine(journey, instance, run).is_some();
             assert_eq!(found, quarantined == Some(n), "{which:?}");
             assert!(!now.is_idle());
+
             let bucket = vec![now];
             let read = unpack(&pack(&bucket)).expect("what was packed can be read");
             assert_eq!(read, bucket);
@@ -122,8 +129,10 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
     }
     assert_eq!((state.customers, state.buckets.len()), (3, 1));
     for decision in &all {
-        let known = state.customer(hash, &decision.workspace, &decision.customer);
-        let known = known.expect("it can be read").expect("they are known");
+        let known = state
+            .customer(hash, &decision.workspace, &decision.customer)
+            .expect("it can be read")
+            .expect("they are known");
         assert_eq!(known.last, Some(decision.id));
         assert_eq!(known.executions.len(), 1);
     }
@@ -149,6 +158,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
     let mut quiet = owner.state.clone().expect("it has begun");
     quiet.timers.clear();
     quiet.owed.clear();
+
     let after = |all: &[EventKind]| {
         let mut execution = quiet.clone();
         for what in all {
@@ -162,6 +172,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
         }
         execution
     };
+
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(Signal {
         id: "1".to_owned(),
@@ -192,6 +203,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
         (after(&[held.clone(), waits.clone()]), None),
         (after(&[held, waits, resumed]), at_once),
     ];
+
     let state = |executions: Vec<Arc<Execution>>| CustomerState {
         executions,
         last_at: Time(7),
@@ -203,6 +215,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
         assert!(matches!(packed, Slot::Packed(_)));
         [awake, packed]
     };
+
     for (number, (execution, due)) in cases.into_iter().enumerate() {
         for slot in kept(state(vec![Arc::new(execution)])) {
             assert_eq!((slot.next_due(), slot.idle_since()), (due, None), "{number}");
@@ -211,6 +224,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
     for slot in kept(state(Vec::new())) {
         assert_eq!((slot.next_due(), slot.idle_since()), (None, Some(Time(7))));
     }
+
     // A truncated header or an unknown format is rejected.
     let packed = pack(&vec![state(Vec::new())]);
     for bad in [&packed[..0], &packed[..1], &packed[..9], &[9; 40]] {
@@ -225,6 +239,7 @@ fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
     let mut both = Both::default();
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));
+
     let waited = Signal {
         id: "späť-7".to_owned(),
         source: "pošta".to_owned(),
@@ -242,6 +257,7 @@ fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
     let unmatched = EventKind::Unmatched { kind: waited.kind.clone() };
     let release =
         stored::cause::Cause::Release(stored::ReleaseCause { execution: "loan/1".to_owned() });
+
     for all in [vec![held, waits, resumed], vec![EventKind::SignalTaken, unmatched]] {
         let mut state = owner.state.clone().expect("it has begun");
         let mut decision = owner.decide(WAY[1]);
@@ -256,6 +272,7 @@ fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
         owner.state = Some(state);
         both.take(&decision);
     }
+
     for replica in [&both.owner, &both.follower] {
         let listed = replica.waiting.unmatched_before((u64::MAX, 0), 10);
         let [note] = &listed[..] else {

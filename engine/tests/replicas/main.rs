@@ -78,6 +78,7 @@ impl Owner {
             trace: None,
             address_time: None,
         };
+
         let moment = Moment::of(&signal, at);
         let events = match &self.state {
             None => enter(self.journey, 1, &self.customer, &signal, None, 1, moment),
@@ -95,6 +96,7 @@ impl Owner {
                 Some(state)
             }
         };
+
         self.counter += 1;
         let id = DecisionId { term: 1, node: 1, epoch: self.epoch, counter: self.counter };
         let hash = customer_hash("default", &self.customer.key);
@@ -104,6 +106,7 @@ impl Owner {
             r#type: signal.kind,
             ..v1::Signal::default()
         });
+
         Decision {
             id,
             previous: self.last.replace(id),

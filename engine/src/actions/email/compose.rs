@@ -128,7 +128,9 @@ impl EmailAction {
 
     /// Decodes the words of the action's own subject that its author encoded.
     pub fn decode_subject(&mut self, defined: &Body) {
-        if let (Some(subject), Body::Map(keys)) = (&mut self.subject, defined) {
+        if let Some(subject) = &mut self.subject
+            && let Body::Map(keys) = defined
+        {
             match keys.get("subject") {
                 Some(Body::Text(text)) => *subject = decode_authored(subject, &text.source),
                 Some(Body::Plain(text)) => *subject = decode_authored(subject, &text.to_text()),
@@ -156,6 +158,7 @@ impl EmailAction {
                 ..Content::default()
             });
         };
+
         let Some(saved) = to
             .as_ref()
             .and_then(|to| templates.choose_for(name, to))
@@ -165,6 +168,7 @@ impl EmailAction {
                 "template `{name}` does not exist: create it with `sojourn template put {name} FILE`"
             ));
         };
+
         let name = &saved.journey;
         let fill = || {
             let to = to.ok_or("the customer or their journey no longer exists")?;
@@ -290,6 +294,7 @@ impl Content {
             let from = header.from.as_ref().map(|from| from.email.to_string());
             format!("mailto:{}?subject=unsubscribe", from.unwrap_or_default())
         });
+
         let show = |mailbox: Option<Mailbox>| mailbox.map(|m| m.to_string()).unwrap_or_default();
         let from = match self.sender {
             None => show(header.from),
@@ -298,6 +303,7 @@ impl Content {
                 Sender::Mailbox(mailbox) => mailbox.to_string(),
             },
         };
+
         let text = self.text.map(|text| links::finish_text(text, &unsubscribe, budget));
         let html = self.html.map(|html| links::finish_html(&html, &unsubscribe, tracking, budget));
         Ok(v1::Email {
@@ -327,6 +333,7 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     let to = mailbox("to", &email.to)?;
     // An explicit envelope has one recipient, whatever the display name holds.
     let envelope = Envelope::new(Some(return_path.clone()), vec![to.email.clone()]);
+
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
         .message_id(Some(format!("<{id}@{}>", from.email.domain())))
@@ -349,6 +356,7 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
             .raw_header(header("List-Unsubscribe", &url))
             .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
+
     let built = match (email.text, email.html) {
         (Some(text), Some(html)) => {
             message.multipart(MultiPart::alternative_plain_html(text, html))
@@ -356,10 +364,9 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
         (None, Some(html)) => message.singlepart(SinglePart::html(html)),
         (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
     };
-    let mut built = built.map_err(|error| error.to_string())?;
-    let from = address_header::<header::From>(from);
-    built.headers_mut().insert_raw(from);
-    Ok(built)
+    let mut mime = built.map_err(|error| error.to_string())?;
+    mime.headers_mut().insert_raw(address_header::<header::From>(from));
+    Ok(mime)
 }
 
 /// Parses exactly one address, with an optional display name that need not be quoted:
@@ -471,6 +478,7 @@ mod tests {
             let email =
                 Content::default().into_email(addresses, None, &Budget::default()).expect(written);
             let message = encode(email, "id", &mailbox.email).expect(written);
+
             let recipients: Vec<_> =
                 message.envelope().to().iter().map(|a| a.to_string()).collect();
             assert_eq!(recipients, ["a@x.test"], "{written}");

@@ -67,6 +67,7 @@ fn decode(word: &str) -> Option<String> {
 pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     let found = OPENING.captures_iter(source).take(AUTHORED_WORDS);
     let openings = Vec::from_iter(found.filter_map(|found| found.get(1)));
+
     let mut text = String::new();
     let mut rest = subject;
     let mut follows_encoded = false;
@@ -74,6 +75,7 @@ pub(super) fn decode_authored(subject: &str, source: &str) -> String {
         if !rest.contains("=?") {
             break;
         }
+
         let (space, next) = rest.split_at(usize::from(rest.starts_with(' ')));
         let word = next.split(' ').next().unwrap_or_default();
         let decoded = if word.len() <= LINE_BYTES && word.contains("=?") && source.contains(word) {
@@ -83,6 +85,7 @@ pub(super) fn decode_authored(subject: &str, source: &str) -> String {
         };
         let filled = || openings.iter().find_map(|one| decode_filled(next, one.as_str()));
         let decoded = decoded.or_else(filled);
+
         // The space between two encoded words is not part of the text.
         if !(follows_encoded && decoded.is_some()) {
             text.push_str(space);

@@ -63,7 +63,8 @@ impl Inbox {
                     request.to.to_lowercase()
                 } else {
                     let email = message.email.as_mut()?;
-                    (email.text, email.html) = (None, None);
+                    email.text = None;
+                    email.html = None;
                     email.to.to_lowercase()
                 };
                 recipient.contains(&to).then_some(message)

@@ -109,6 +109,7 @@ impl MailLink {
         else {
             return None;
         };
+
         let provenance = match rest {
             [Value::Int(reader), Value::Int(since), ..] => Some(Provenance {
                 reader: match reader {
@@ -120,6 +121,7 @@ impl MailLink {
             }),
             _ => None,
         };
+
         Some(MailLink {
             workspace: workspace.to_text(),
             customer: Identifier::new(&name.to_text(), &value.to_text()).ok()?,
@@ -228,8 +230,8 @@ pub(super) fn finish_html(
     budget: &Budget,
 ) -> Result<String, OverBudget> {
     let replacement = |element: &str, href: &str| {
-        let href = decode(href);
-        let href = href.trim();
+        let decoded = decode(href);
+        let href = decoded.trim();
         if href == UNSUBSCRIBE {
             return Some(unsubscribe.to_owned());
         }
@@ -239,12 +241,14 @@ pub(super) fn finish_html(
         if let Some(topic) = subscribe_topic(href) {
             return Some(subscribe(unsubscribe, topic));
         }
+
         // Don't track `<link>` or `<base>`: loading a style sheet would count as a click.
         let is_clickable = !["link", "base"].contains(&element);
         let is_web = url::split_scheme(href).is_some_and(|(s, _)| s == "http" || s == "https");
         let links = tracking.filter(|_| is_clickable && is_web)?;
         Some(links.address(LinkKind::Clicked, href))
     };
+
     let mut finished = String::with_capacity(html.len());
     let mut body_end = None;
     for token in html::tokens(html) {
@@ -252,6 +256,7 @@ pub(super) fn finish_html(
             finished.push_str(token.source());
             continue;
         };
+
         if tag.closing && tag.name == "body" {
             body_end = Some(finished.len());
         }
@@ -259,6 +264,7 @@ pub(super) fn finish_html(
             finished.push_str(tag.source);
             continue;
         }
+
         finished.push_str(&tag.rewrite(|attribute| {
             let href = (attribute.name == "href").then_some(attribute.value)?;
             budget.spend(href.len()).ok()?;
@@ -269,6 +275,7 @@ pub(super) fn finish_html(
             Some(format!("href=\"{href}\""))
         }));
     }
+
     // The closure above cannot return an error. If a link exhausted the budget there, this charge
     // fails too.
     budget.write(html.len())?;
@@ -304,6 +311,7 @@ pub(super) fn link_of(
 ) -> MailLink {
     let now = crate::clock::wall();
     about.insert(SENT_AT.to_owned(), Value::String(now.to_string()));
+
     // Opens and clicks are counted only for links with a version. Add the version only if sends are
     // counted too, so that no email counts as opened but not sent.
     let shard = attempt.shard.as_ref();
@@ -318,11 +326,13 @@ pub(super) fn link_of(
         let version = Value::Int(sender.execution.version_of(action).into());
         about.insert("version".to_owned(), version);
     }
+
     if shard.is_some_and(|shard| shard.has(Feature::Topics))
         && let Some(Some(topic)) = attempt.with_definition(|action, _| action.options.topic.clone())
     {
         about.insert("topic".to_owned(), Value::String(topic));
     }
+
     MailLink {
         workspace: attempt.customer.workspace.to_string(),
         customer: attempt.customer.key.clone(),

@@ -36,6 +36,7 @@ pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> 
     if !html.contains(SCHEME) {
         return Ok(());
     }
+
     let mut problem: Option<String> = None;
     let mut linked = String::with_capacity(html.len());
     for token in html::tokens(html.as_str()) {
@@ -58,6 +59,7 @@ pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> 
             if base.is_none() {
                 problem = Some(NO_PUBLIC_URL.to_owned());
             }
+
             let url = escape_html(&format!("{}{}", base.unwrap_or_default(), path(picture)));
             let style = match (tag.name.as_str(), tag.attribute("style")) {
                 ("img", None) => " style=\"max-width:100%\"",
@@ -66,6 +68,7 @@ pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> 
             Some(format!("{key}=\"{url}\"{style}"))
         }));
     }
+
     *html = linked;
     problem.map_or(Ok(()), Err)
 }

@@ -46,6 +46,7 @@ pub fn render(
     to.execution = to.execution.in_round(round.or(Some(1)));
     to.execution.vars.extend(with);
     let customer = to.customer;
+
     let saved = templates.choose_for(name, &to).filter(|_| text.is_none());
     let (name, source) = match saved {
         Some(saved) => (saved.journey.as_str(), templates.parsed(saved)),
@@ -62,6 +63,7 @@ pub fn render(
             }
         }
     };
+
     let budget = &Budget::default();
     let rendered =
         source.and_then(|source| Ok((fill(templates, name, &source, &to, budget)?, source)));
@@ -69,9 +71,11 @@ pub fn render(
         Ok(rendered) => rendered,
         Err(error) => return failed(error),
     };
+
     let mut warnings = distinct(content.warnings().into_iter().chain(source.warnings()));
     warnings.extend(saved.and_then(|saved| outdated(saved)).map(str::to_owned));
     warnings.extend(delivery_warning(relay, &content));
+
     let public_url = relay.and_then(Relay::public_url);
     let header = Header {
         from: relay.map(|relay| relay.from().clone()),
@@ -79,10 +83,12 @@ pub fn render(
         reply_to: None,
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
+
     let pictures = content.link_pictures(templates, relay);
     warnings.extend(pictures.clone().err().filter(|_| !content.missing.is_empty()));
     let error = content.check().and(pictures).err().unwrap_or_default();
     let missing = content.missing.clone();
+
     let email = match content.into_email(header, None, budget) {
         Ok(email) => email,
         Err(error) => return failed(error),
@@ -194,6 +200,7 @@ pub fn encode_sample(
             provenance: None,
         },
     };
+
     let address = mailbox("to", "sample@example.org")?;
     let header = Header {
         from: Some(address.clone()),
@@ -201,6 +208,7 @@ pub fn encode_sample(
         reply_to: None,
         unsubscribe: Some(links.unsubscribe()),
     };
+
     let budget = &Budget::default();
     let content = template.fill(layout, &Language::Declared("en".to_owned()), to, budget)?;
     let email = content.into_email(header, Some(&links), budget)?;
@@ -229,8 +237,8 @@ pub fn blank_execution(customer: &Customer, now: Time) -> Execution {
         ("application", "Application"),
         ("owner", "owner@example.org"),
         ("url", "https://sojourn.example/"),
-    ];
-    let samples = samples.map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));
+    ]
+    .map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));
     Execution::begin(&started)
         .unwrap_or_else(|| unreachable!("`Started` begins an execution"))
         .as_of_move(Some(&Value::Map(samples.into())))

@@ -117,8 +117,9 @@ impl Relay {
         if url.password().is_some() || !url.username().is_empty() {
             return Err("email.relay contains a login: use email.user with email.password_file or email.password_env".into());
         }
-        let option = url.query_pairs().next();
-        let option = option.as_ref().map(|(key, value)| (&**key, &**value));
+
+        let first_pair = url.query_pairs().next();
+        let option = first_pair.as_ref().map(|(key, value)| (&**key, &**value));
         // IPv6 addresses have brackets only in URLs.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         let (port, security) = match (url.scheme(), option) {
@@ -132,6 +133,7 @@ impl Relay {
             _ if !config.user.is_empty() && !is_here(host) => (587, Security::Required),
             _ => (25, Security::Opportunistic),
         };
+
         let from = mailbox("email.from", &config.from)?;
         if !config.user.is_empty()
             && config.password_env.is_empty() == config.password_file.is_empty()
@@ -145,6 +147,7 @@ impl Relay {
                 "email.rate is negative: expected messages per second, or 0 for no limit".into()
             );
         }
+
         let hello = match config.hello.as_str() {
             "" => from.email.domain(),
             name if is_host_name(name) => name,
@@ -204,6 +207,7 @@ impl Relay {
             breaker_pause_ms: BREAKER_PAUSE_MS,
             ..v1::Endpoint::default()
         };
+
         Relay {
             config,
             destination,
@@ -336,12 +340,14 @@ impl Relay {
                 text: "a message must have exactly one recipient".to_owned(),
             });
         };
+
         let bytes = message.formatted();
         let from = &self.from.email;
         let is_reused = connection.is_reused;
         let within = COMMAND.saturating_mul(attempt).min(COMMAND_MAX);
         let is_closing =
             |error: &SendError| error.fault == Fault::RelayDown || error.code == Some(421);
+
         let dialogue = async {
             let first = if is_reused { REUSED } else { within };
             match connection.sender(from, to, &bytes, first).await {
@@ -360,6 +366,7 @@ impl Relay {
             }
         };
         let result: Result<Result<String, E>, SendError> = dialogue.await;
+
         let reusable = match result {
             Ok(Ok(_)) => Some(connection),
             Ok(Err(_)) => connection.reset().await,

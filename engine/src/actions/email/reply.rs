@@ -52,6 +52,7 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
     let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
     let about_us = mentions(&["sender", "from address", "helo", "ehlo", "authenticat"]);
     let status = enhanced_status(&text);
+
     let about_recipient = step == SmtpStep::Recipient
         && (matches!(status, Some((1 | 2, _))) || mentions(&["domain", "mailbox", "greylist"]));
     // A limit on messages per connection is not treated as throttling, because reconnecting resets
@@ -64,6 +65,7 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
                 && step != SmtpStep::Handshake
                 && !about_us
                 && !mentions(&["denied", "tls"]));
+
     match (code / 100, step, status) {
         (4, ..) if about_rate && !about_recipient && !about_connection => Fault::Throttled,
         _ if code == 421 || matches!(step, SmtpStep::Handshake | SmtpStep::Sender) => {

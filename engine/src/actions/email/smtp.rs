@@ -95,6 +95,7 @@ impl Connection {
                 None,
             );
             let mut smtp = connecting.await.map_err(failed("connecting"))?;
+
             let upgrade = match target.security {
                 Security::Required => Some(tls().map_err(SendError::down)?),
                 // A machine without CA certificates can still use a relay that merely offers TLS.
@@ -104,11 +105,13 @@ impl Connection {
             if let Some(tls) = upgrade {
                 smtp.starttls(tls, &target.hello).await.map_err(failed("STARTTLS"))?;
             }
+
             if let Some(login) = login {
                 smtp.auth(DEFAULT_MECHANISMS, &login).await.map_err(failed("logging in"))?;
             }
             Ok(smtp)
         };
+
         let within = HANDSHAKE.min(target.timeout);
         match tokio::time::timeout(within, Box::pin(handshake)).await {
             Ok(smtp) => smtp.map(|smtp| Connection {
@@ -159,6 +162,7 @@ impl Connection {
             }
             parameters.extend(needed.then_some(parameter));
         }
+
         let within = within.min(self.timeout);
         let mail = self.smtp.command(Mail::new(Some(from.clone()), parameters));
         expect(SmtpStep::Sender, "MAIL FROM", &[250], to, within, mail).await?;

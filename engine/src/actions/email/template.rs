@@ -133,6 +133,7 @@ impl Template {
             date_warnings: Vec::new(),
             omitted: Vec::new(),
         };
+
         let subject = decode_authored(&values.verbatim(&self.subject)?, &self.subject.source);
         let preheader = match &self.preheader {
             Some(preheader) => one_line(&values.verbatim(preheader)?),
@@ -143,6 +144,7 @@ impl Template {
         if !preheader.is_empty() {
             layout::add_preheader(&mut html, &preheader);
         }
+
         let mut sender = self.addresses.sender(&mut values)?;
         let mut reply_to = self.addresses.reply_to(&mut values)?;
         if let Some(layout) = layout {
@@ -155,9 +157,10 @@ impl Template {
                 reply_to = layout.addresses.reply_to(&mut values)?;
             }
         }
+
         let missing = distinct(values.missing.into_iter());
-        let empty = values.empty.iter();
-        let empty = empty.map(|name| format!("{name} is empty: {}", fallback_advice(name)));
+        let empty =
+            values.empty.iter().map(|name| format!("{name} is empty: {}", fallback_advice(name)));
         // A missing value can also cause its link to be left out. Drop the warnings about links in
         // that case, so that one mistake is not reported twice.
         let omitted = values.omitted.into_iter().filter(|_| missing.is_empty());
@@ -197,6 +200,7 @@ impl Template {
             colour: colour.unwrap_or_default(),
             right_to_left: tag.is_some_and(language::is_right_to_left),
         };
+
         let marked = values.mark(&self.body)?;
         let content = self.format.render(&marked, &marked.text, style.colour)?;
         values.omitted.extend(content.warnings);
@@ -205,6 +209,7 @@ impl Template {
             None if self.format == Format::Document => content.html,
             None => layout::bare(&content.html, style),
         };
+
         if let Some(tag) = tag {
             document::set_language(&mut html, tag, matches!(language, Language::Declared(_)));
         }

@@ -119,6 +119,7 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
         turn.ended(failing());
     }
     let trial = turn(limiter.enqueue(Normal), &old).await.expect("the trial");
+
     let (tx, rx) = tokio::sync::watch::channel(Some(old));
     let start = Instant::now();
     let waiting = limiter.enqueue(Normal).turn(
@@ -130,15 +131,18 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     );
     let mut waiting = Box::pin(waiting);
     assert!(futures::poll!(&mut waiting).is_pending());
+
     let new = v1::Endpoint { url: "http://localhost/fixed".into(), ..endpoint(8) };
     tx.send_replace(Some(new.clone()));
     let turn = waiting.await.expect("a turn");
     assert_eq!(turn.endpoint(), &new);
     assert_eq!(start.elapsed(), Duration::ZERO);
+
     // A late failure does not count against the updated endpoint.
     under_way.ended(failing());
     trial.ended(failing());
     assert_eq!(limiter.state(&new, Default::default()).failures, 0);
+
     // Deleting the endpoint ends the wait.
     tx.send_replace(None);
     let gone = limiter.enqueue(Normal).turn(|| rx.borrow().clone(), pending::<()>);
@@ -150,6 +154,7 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let first = turn(limiter.enqueue(Normal), &endpoint(8)).await.expect("a turn");
     first.ended(EndpointHealth::Gone { error: "410 Gone".into() });
+
     let (tx, rx) = tokio::sync::watch::channel(endpoint(8));
     let mut waiting = Box::pin(limiter.enqueue(Normal).turn(
         || Some(rx.borrow().clone()),
@@ -161,12 +166,14 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     ));
     let year = Duration::from_secs(365 * 86_400);
     assert!(tokio::time::timeout(year, &mut waiting).await.is_err());
+
     let state = |endpoint| limiter.state(endpoint, Time(1_000_000));
     let known = endpoint(8);
     let shown = state(&known);
     assert_eq!(shown.breaker(), v1::Breaker::Open);
     assert!(shown.disabled && shown.open_until.is_none());
     assert_eq!((shown.waiting, shown.error.as_str()), (1, "410 Gone"));
+
     // The catalog also records that the endpoint is disabled, so every node knows, even after a
     // restart.
     let disabled = v1::Endpoint {
@@ -178,6 +185,7 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let shown = state(&disabled);
     assert!(shown.disabled && shown.failing_since == Some(7));
     assert_eq!(shown.error, "410 Gone");
+
     let again = v1::Endpoint { put_at: 8, ..endpoint(8) };
     let shown = state(&again);
     assert_eq!(shown.breaker(), v1::Breaker::Closed, "before anything is sent");

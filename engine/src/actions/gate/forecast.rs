@@ -148,6 +148,7 @@ impl Forecast<'_> {
                 });
             }
         }
+
         if all.is_empty() && has_bypassed {
             all.push(Err(Refusal::new("no_message", "their branch of the journey has no message")));
         }
@@ -183,9 +184,8 @@ impl Forecast<'_> {
             (checked, _) => checked.map(|()| self.at),
         };
         let relay = self.context.relay_for(self.workspace).filter(|_| is_email);
-        let (Ok(at), Some(relay)) = (&departure, relay) else {
-            return Ok(departure);
-        };
+        let Ok(at) = &departure else { return Ok(departure) };
+        let Some(relay) = relay else { return Ok(departure) };
         let to = || Recipient::new(self.customer, execution, &journey.base, *at);
         Ok(email::rehearse(self.context, self.workspace, &relay, action, to).map(|()| *at))
     }

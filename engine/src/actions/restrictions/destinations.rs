@@ -89,9 +89,8 @@ impl Hosts {
 
 /// Whether one entry of the allowed destinations certainly allows everything that another does.
 pub fn destination_covers(wide: &str, narrow: &str) -> bool {
-    let (Ok(wide), Ok(narrow)) = (Destination::parse(wide), Destination::parse(narrow)) else {
-        return false;
-    };
+    let Ok(wide) = Destination::parse(wide) else { return false };
+    let Ok(narrow) = Destination::parse(narrow) else { return false };
     (wide.port.is_none() || wide.port == narrow.port) && wide.hosts.covers(&narrow.hosts)
 }
 
@@ -120,6 +119,7 @@ impl Destination {
                 },
             })
         };
+
         let entry = parse().ok_or(
             "expected a host such as api.example, its subdomains as *.api.example, an IP address, a network such as \
              10.1.0.0/16, or `public`, with an optional port but no scheme or path",
@@ -168,6 +168,7 @@ impl Destinations {
         let Some(list) = &workspace.allowed_destinations else {
             return Ok(None);
         };
+
         let port = url.port_or_known_default();
         let entries = list
             .entries
@@ -175,6 +176,7 @@ impl Destinations {
             .filter_map(|text| Destination::parse(text).ok())
             .filter(|entry| entry.port.is_none() || entry.port == port);
         let allowed = Destinations(entries.map(|entry| entry.hosts).collect());
+
         let host = url.host_str().unwrap_or_default();
         let is_possible = match url.host() {
             Some(Host::Ipv4(address)) => allowed.allows(host, address.into()),
@@ -186,6 +188,7 @@ impl Destinations {
         if is_possible {
             return Ok(Some(allowed));
         }
+
         let target = format!("{host}:{}", port.unwrap_or_default());
         Err(format!(
             "{target} is not an allowed destination of the workspace; a cluster administrator can allow it with \

@@ -40,6 +40,7 @@ impl Scheduler {
         } else {
             Priority::Normal
         };
+
         let queue = queue_of(who, &owed.action, priority);
         let limiter = match owed.action.kind.destination() {
             Destination::Relay => self.runner.relay_limiter(),
@@ -54,12 +55,14 @@ impl Scheduler {
         if entered == Entered::Parked {
             return false;
         }
+
         let action = (who.clone(), key.clone(), owed.number);
         self.hurried.remove(&action);
         if owed.action.kind.is_outgoing() && owed.attempts == 0 {
             self.priorities.insert(action.clone(), priority);
         }
         self.attempting.insert(action);
+
         let attempt = Attempt {
             customer: who.clone(),
             key,
@@ -153,6 +156,7 @@ impl Scheduler {
     pub(super) fn attempted(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
         let action = attempt.action_id();
         self.priorities.remove(&action);
+
         // An attempt that was cancelled before it started has no result. If the customer is being
         // merged, report it as deferred, because the surviving record is waiting for a result.
         let result = result.or_else(|| {
@@ -167,6 +171,7 @@ impl Scheduler {
             self.hurried.insert(action);
             return self.note(attempt.customer.hash, Some(AT_ONCE));
         };
+
         let again = matches!(
             result,
             AttemptResult::Retry { .. }
@@ -176,6 +181,7 @@ impl Scheduler {
         if again && attempt.action.kind.can_be_message() {
             self.postponed.insert(attempt.customer.hash);
         }
+
         let id = attempt.execution();
         match &result {
             _ if !attempt.action.kind.is_outgoing() => self.free_slot(&action),

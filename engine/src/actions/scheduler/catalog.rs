@@ -26,6 +26,7 @@ impl Scheduler {
                 return;
             };
             from = Bound::Excluded(*last);
+
             for (hash, slot) in slots {
                 if due_only && slot.next_due().is_none() {
                     continue;

@@ -36,6 +36,7 @@ impl Scheduler {
                 return None;
             }
         };
+
         let mut next: Option<Time> = None;
         let mut work = Vec::new();
         self.postponed.remove(&hash);
@@ -55,6 +56,7 @@ impl Scheduler {
                 next = [next, due].into_iter().flatten().min();
             }
         }
+
         self.lag.examined(hash);
         if self.board.sync(hash, work) {
             self.runner.offered();
@@ -124,6 +126,7 @@ impl Scheduler {
         let mut next: Option<Time> = None;
         let mut later = |t: Time| next = Some(next.map_or(t, |n| n.min(t)));
         let ours = (who, key);
+
         if let Some(left) = self.left_alone.get(&ours).copied() {
             if left.until > now && left.unless_not.is_none_or(|next| next == execution.next) {
                 self.lag.saw_timers(execution, now);
@@ -131,12 +134,14 @@ impl Scheduler {
             }
             self.left_alone.remove(&ours);
         }
+
         let view = self.context.view();
         let allowance = quota::allowance(&view, &customer.workspace);
         if allowance.is_some_and(|allowance| allowance.closed) {
             self.park(None, &ours.0, execution);
             return None;
         }
+
         // Timers don't fire while the journey is paused. A purchase made during the pause is then
         // processed before the reminder that it should cancel.
         let space = view.workspace_or_empty(&customer.workspace);
@@ -144,6 +149,7 @@ impl Scheduler {
         if !is_paused && !self.is_held {
             self.lag.saw_timers(execution, now);
         }
+
         let is_exhausted = |quota| allowance.is_some_and(|a| a.is_exhausted(quota, now));
         let is_behind = is_catching_up(space, &customer.customer, execution, &customer.executions);
         for owed in owed::ready(execution).filter(|_| !is_behind) {
@@ -158,18 +164,21 @@ impl Scheduler {
                 }
                 continue;
             }
+
             let item = || WorkItem::new(ours.0.clone(), execution, owed);
             if let Some(error) = self.task_refusal(customer, owed, item) {
                 self.withdraw(&ours, owed, AttemptResult::Failed { error });
                 continue;
             }
+
             let is_captured =
                 owed.action.kind.is_outgoing() && view.is_sandbox(&customer.workspace);
             let is_work = owed.action.kind.is_work() && !is_captured;
-            let who = (&*customer.customer, execution);
+            let subject = (&*customer.customer, execution);
             let resumed = self.blocked.resumed(&customer.workspace, now);
-            let standing = self.runner.screen(&view, &customer.workspace, who, owed, resumed);
+            let standing = self.runner.screen(&view, &customer.workspace, subject, owed, resumed);
             let postponed = owed.next.filter(|at| *at > now && !self.hurried.contains(&action));
+
             match (standing, postponed) {
                 (Standing::Wanted, Some(at)) => {
                     if owed.action.kind.can_be_message() {
@@ -209,7 +218,7 @@ impl Scheduler {
                     self.lag.saw_action(owed, now);
                     if is_work {
                         work.push(item());
-                    } else if !self.attempt(&ours.0, who, owed) {
+                    } else if !self.attempt(&ours.0, subject, owed) {
                         continue;
                     }
                     if let Some(allowance) = counted {
@@ -237,10 +246,12 @@ impl Scheduler {
                 }
             }
         }
+
         if self.busy.contains(&ours) {
             // The reply to the input in flight triggers another examination.
             return next;
         }
+
         let (who, key) = ours;
         if owed::owes_release(execution) && is_exhausted(Daily::Moves) {
             self.park(Some(Daily::Moves), &who, execution);
@@ -254,6 +265,7 @@ impl Scheduler {
             // due meanwhile join the execution's queue of held inputs.
             later(now.plus(LATER));
         }
+
         if let Some(timer) = owed::next_timer(execution).filter(|_| !is_behind) {
             if timer.due > now {
                 later(timer.due);

@@ -89,7 +89,9 @@ impl LagTracker {
 
     /// Records a timer's lateness, if this reply is a timer's receipt.
     pub(super) fn answered(&mut self, token: u64, reply: &Reply, context: &ShardContext) {
-        if let (Some(due), Reply::Receipt(_)) = (self.firing.remove(&token), reply) {
+        if let Some(due) = self.firing.remove(&token)
+            && let Reply::Receipt(_) = reply
+        {
             let late = context.env.clock.now().since(due);
             context.lag.lock().fired.observe(late);
         }

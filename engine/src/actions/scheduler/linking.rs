@@ -79,6 +79,7 @@ impl Scheduler {
         let Some(records) = self.runner.records() else {
             return;
         };
+
         let who = CustomerKey::of(hash, record);
         for detach in &record.linking.detaches {
             let job = (who.clone(), LinkJob::Detach(detach.merge.clone()));
@@ -91,6 +92,7 @@ impl Scheduler {
                 });
             }
         }
+
         let RecordState::Frozen(freeze) = &record.linking.state else {
             return;
         };
@@ -99,6 +101,7 @@ impl Scheduler {
         if !self.running.insert(job.clone()) {
             return;
         }
+
         let mut offer = stored::Offer {
             merge: Some(merge_to(&record.customer.key, record.linking.revision)),
             freeze: Some((**freeze).clone()),
@@ -106,6 +109,7 @@ impl Scheduler {
             sent: Vec::new(),
             in_flight,
         };
+
         let context = self.context.clone();
         let record = Arc::new(record.clone());
         self.link_jobs.spawn(async move {
@@ -136,6 +140,7 @@ impl Scheduler {
                 let is_taken = owed.action.kind.is_work() && self.board.is_leased(&item);
                 let action = (who.clone(), ExecutionKey::of(execution), owed.number);
                 let is_due = owed.next.is_none_or(|next| next <= now);
+
                 if (is_taken && owed.action.kind.goes_to(Destination::Worker))
                     || (is_due && self.attempting.contains(&action))
                 {

@@ -34,6 +34,7 @@ impl Scheduler {
             self.look(hash);
             return;
         };
+
         let input =
             Input::ActionResult { execution: ours.1.clone(), action: number, attempt, result };
         let sent = Sent {

@@ -113,7 +113,8 @@ impl Turns {
         let begun = Instant::now();
         self.in_flight.push_back(InFlight { _permit: permit.split(1), begun, tokens: Vec::new() });
         let share = Share::new(permit, self.ended());
-        (self.wanted, self.has_backlog) = (false, false);
+        self.wanted = false;
+        self.has_backlog = false;
         self.current = Some(Turn { share: Arc::downgrade(&share), begun, started: 0 });
         self.held = Some(share);
     }
@@ -126,7 +127,9 @@ impl Turns {
         }
         self.forget_ended();
         self.held = self.current.as_ref().and_then(|turn| turn.share.upgrade());
-        if let (None, Some(all)) = (&self.held, &self.all) {
+        if self.held.is_none()
+            && let Some(all) = &self.all
+        {
             self.current = None;
             let free = (!self.has_backlog).then(|| all.clone().try_acquire_many_owned(PERMITS));
             match free {

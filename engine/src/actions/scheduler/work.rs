@@ -42,6 +42,7 @@ impl Scheduler {
             let Some(next) = self.next_of(&ours) else {
                 continue;
             };
+
             let backoff = Backoff::of(&v1::Endpoint::default());
             let pause = match item.in_row {
                 ..=AT_ONCE => Duration::ZERO,
@@ -49,6 +50,7 @@ impl Scheduler {
             };
             let error = "no worker responded in time".to_owned();
             let result = retry_after(item.in_row, error, &backoff, pause);
+
             let input = Input::ActionResult {
                 execution: ours.1.clone(),
                 action: item.number,

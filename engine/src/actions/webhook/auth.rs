@@ -101,16 +101,19 @@ impl Exchange<'_> {
             Grant::RefreshToken => self.credential(credential::REFRESH_TOKEN)?,
             Grant::ClientCredentials | Grant::JwtBearer => String::new(),
         };
+
         let shared = self.sender.tokens();
         let mut cache = shared.lock().await;
         // The cached token is discarded if any of these settings or secrets changes.
-        let asked = (&oauth.scope, &oauth.params, &oauth.subject, &oauth.audience);
-        let asked = format!("{asked:?}");
-        let grant: [&str; 5] = [&oauth.token_url, &oauth.client_id, &asked, &secret, &configured];
+        let settings =
+            format!("{:?}", (&oauth.scope, &oauth.params, &oauth.subject, &oauth.audience));
+        let grant: [&str; 5] =
+            [&oauth.token_url, &oauth.client_id, &settings, &secret, &configured];
         cache.adopt(&grant, self.sender.put_at());
         if let Some(rejected) = rejected {
             cache.reject(rejected);
         }
+
         let refresh_token = cache.rotated().unwrap_or(&configured).to_owned();
         self.redactor.add(&refresh_token);
         let token = match cache.current() {
@@ -131,6 +134,7 @@ impl Exchange<'_> {
     ) -> Result<Issued, String> {
         let url = url::Url::parse(&oauth.token_url).map_err(|e| format!("`token_url`: {e}"))?;
         let origin = url.origin().ascii_serialization();
+
         let signed;
         let mut form = match oauth.grant {
             Grant::RefreshToken => {
@@ -148,8 +152,8 @@ impl Exchange<'_> {
         let has_assertion = oauth.grant == Grant::JwtBearer;
         let scope = oauth.scope.as_deref().filter(|_| !has_assertion);
         form.extend(scope.map(|scope| ("scope", scope)));
-        let params = oauth.params.iter();
-        form.extend(params.map(|(name, value)| (name.as_str(), value.as_str())));
+        form.extend(oauth.params.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+
         let mut request = self.start(http::Method::POST, url)?;
         match oauth.client_auth {
             _ if has_assertion => {}
@@ -170,6 +174,7 @@ impl Exchange<'_> {
             .send()
             .await
             .map_err(|error| self.unreached(&origin, error))?;
+
         let status = response.status();
         let (body, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, self.sender.timeout()).await;
         let body: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
@@ -187,8 +192,12 @@ impl Exchange<'_> {
                 "{origin} answered {status} with {reason}; check the client ID and the credentials"
             ));
         };
-        let seconds = body["expires_in"].as_u64().or_else(|| text("expires_in")?.parse().ok());
-        let seconds = seconds.filter(|&seconds| seconds > 0).unwrap_or(DEFAULT_LIFETIME_SECONDS);
+
+        let seconds = body["expires_in"]
+            .as_u64()
+            .or_else(|| text("expires_in")?.parse().ok())
+            .filter(|&seconds| seconds > 0)
+            .unwrap_or(DEFAULT_LIFETIME_SECONDS);
         Ok(Issued {
             access_token: access_token.to_owned(),
             lifetime: Duration::from_secs(seconds.min(LONGEST_LIFETIME_SECONDS)),

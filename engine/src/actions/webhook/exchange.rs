@@ -50,6 +50,7 @@ impl Unsigned {
         if !request.query.is_empty() {
             url.query_pairs_mut().extend_pairs(&request.query);
         }
+
         let method =
             Method::from_bytes(request.method.as_bytes()).map_err(|why| unsent(why.to_string()))?;
         let (content_type, body) = match request.payload {
@@ -57,6 +58,7 @@ impl Unsigned {
             Payload::Json(json) => (Some("application/json"), Bytes::from(json)),
             Payload::Form(fields) => (Some(FORM), Bytes::from(encode_form(&fields))),
         };
+
         let mut headers = HeaderMap::new();
         match content_type {
             Some(content_type) => set(&mut headers, "content-type", content_type)?,
@@ -91,8 +93,9 @@ impl<'a> Exchange<'a> {
         };
         let is_secret = exchange.sender.has_credential(credential::URL);
         if is_secret {
-            let url = Url::parse(&exchange.credential(credential::URL)?).ok();
-            let url = url.filter(|url| url.origin() == exchange.base.origin());
+            let url = Url::parse(&exchange.credential(credential::URL)?)
+                .ok()
+                .filter(|url| url.origin() == exchange.base.origin());
             exchange.base = url.ok_or_else(|| {
                 unsent(format!(
                     "the credential `url` must be a URL at {}, like the endpoint's own",

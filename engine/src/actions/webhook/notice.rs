@@ -75,6 +75,7 @@ impl Notice {
         let timeout = sender.timeout();
         let call = definition.call(&self.action())?;
         let request = call.request(&self.id, self.body.clone())?;
+
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
         let response = exchange
             .send(&self.id, request, definition.auth.as_ref())
@@ -84,6 +85,7 @@ impl Notice {
         if status.is_success() && !call.has_success_rule() {
             return Ok(());
         }
+
         let retry_after = response
             .headers()
             .get(http::header::RETRY_AFTER)
@@ -93,6 +95,7 @@ impl Notice {
         let (bytes, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, timeout).await;
         let text = |_| Value::String(String::from_utf8_lossy(&bytes).into_owned());
         let body = Value::from_json(&bytes).unwrap_or_else(text);
+
         match call.judge(&Response {
             status: status.as_u16(),
             headers,
@@ -101,8 +104,9 @@ impl Notice {
             Verdict::Done(_) => Ok(()),
             Verdict::Retry(why) | Verdict::Failed(why) => {
                 let why = exchange.redactor.quote(&why);
-                let error = format!("{} answered {status}: {why}", exchange.origin);
-                let error = error.trim_end_matches([':', ' ']).to_owned();
+                let error = format!("{} answered {status}: {why}", exchange.origin)
+                    .trim_end_matches([':', ' '])
+                    .to_owned();
                 Err(NoticeError { error, retry_after })
             }
         }

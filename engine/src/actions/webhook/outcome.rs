@@ -51,6 +51,7 @@ pub(super) async fn interpret(
     if status.is_success() && !is_awaited && !call.has_success_rule() {
         return Ok(AttemptResult::Done { detail });
     }
+
     let who = match call.operation {
         Some(operation) => format!("operation `{}`: {}", operation.name, exchange.origin),
         None => exchange.origin.clone(),
@@ -96,6 +97,7 @@ pub(super) async fn interpret(
         body: redactor.value(body),
     };
     let verdict = call.judge(&response);
+
     if let Verdict::Retry(why) | Verdict::Failed(why) = &verdict
         && let Some(address) = call.opted_out(&response)
     {
@@ -104,6 +106,7 @@ pub(super) async fn interpret(
         let error = format!("{who} answered {status}: {why}");
         return Err(suppress(context, attempt, address, &error).await);
     }
+
     let has_definition = exchange.sender.has_definition();
     let (why, is_retried) = match verdict {
         Verdict::Done(result) => {
@@ -126,6 +129,7 @@ pub(super) async fn interpret(
         Verdict::Retry(why) => (why, true),
         Verdict::Failed(why) => (why, false),
     };
+
     let explanation = match (header(LOCATION), redactor.quote(&why)) {
         (Some(to), _) if status.is_redirection() => format!(
             " to {}: redirects are not followed, so use that address instead",
@@ -140,6 +144,7 @@ pub(super) async fn interpret(
         .min(LASTS);
     let error = format!("{who} answered {}{explanation}", status_line(status));
     let failed = answered(&who, status, &explanation, rest);
+
     Err(match status {
         _ if !has_definition => failed,
         _ if !is_retried => permanent(error, EndpointHealth::Declined),

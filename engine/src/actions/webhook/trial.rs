@@ -127,6 +127,7 @@ impl<'a> Trial<'a> {
         let call = self.definition.call(&self.action)?;
         let sender = self.context.endpoints.sender(self.workspace, self.endpoint);
         let timeout = sender.timeout();
+
         let started = Instant::now();
         let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
         let auth = self.definition.auth.as_ref();
@@ -138,10 +139,12 @@ impl<'a> Trial<'a> {
             }
             Err(failed) => return Err(failed.error),
         };
+
         let status = response.status();
         let redactor = &exchange.redactor;
         let headers = header_map(response.headers(), redactor);
         let (bytes, incomplete) = exchange::read(response, RESPONSE_BYTES, timeout).await;
+
         let text = String::from_utf8_lossy(&bytes);
         let mut body = redactor.text(&text);
         let truncated = incomplete.is_some() || body.len() > SHOWN_BYTES;
@@ -158,6 +161,7 @@ impl<'a> Trial<'a> {
             truncated,
             duration_ms: started.elapsed().as_millis().try_into().unwrap_or(u32::MAX),
         };
+
         let response = Response {
             status: status.as_u16(),
             headers,
@@ -207,6 +211,7 @@ impl<'a> Trial<'a> {
             }
             Verdict::Failed(why) => (TrialOutcome::Failed, why),
         };
+
         let mut warnings = Vec::new();
         if let Some(address) = call.opted_out(response) {
             outcome = TrialOutcome::Failed;
@@ -221,6 +226,7 @@ impl<'a> Trial<'a> {
                 }
             });
         }
+
         let error = match redactor.quote(&why) {
             quoted if quoted.is_empty() || response.body == Value::Null => who.to_owned(),
             quoted => format!("{who}: {quoted}"),
@@ -247,6 +253,7 @@ fn body(
         }
         _ => {}
     }
+
     let declared = definition.operation(operation).into_iter();
     for input in declared.flat_map(|operation| &operation.inputs) {
         if matches!(input.kind, InputKind::List | InputKind::Map)
@@ -261,6 +268,7 @@ fn body(
             inputs.insert(input.name.clone(), value);
         }
     }
+
     inputs.insert(OPERATION.to_owned(), Value::String(operation.to_owned()));
     Ok(Value::Map(inputs).to_json().into_bytes())
 }
@@ -279,9 +287,11 @@ fn show(
         base.set_path(MASK);
         base.set_query(None);
     }
+
     let mut redactor = Redactor::default();
     redactor.add_url(&base, false);
     let request = Unsigned::new(&base, id, now, request).map_err(|failed| failed.error)?;
+
     let mut headers = BTreeMap::from([("user-agent".to_owned(), AGENT.to_owned())]);
     for (name, value) in &request.headers {
         let value = String::from_utf8_lossy(value.as_bytes());
@@ -294,6 +304,7 @@ fn show(
         let (name, value) = auth::header(auth, MASK);
         headers.insert(name.to_ascii_lowercase(), value);
     }
+
     Ok(v1::TrialRequest {
         method: request.method.to_string(),
         url: redactor.text(request.url.as_str()),

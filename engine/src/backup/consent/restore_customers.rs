@@ -100,15 +100,18 @@ pub fn apply(
         .filter(|e| e.pseudonym.is_empty())
         .map(|e| (e.workspace.as_str(), e.at))
         .collect();
+
     let mut latest = restore.latest(&logs.own, &deleted)?;
     for log in &logs.related {
         for (id, mut consent) in restore.latest(log, &deleted)? {
             if consent.unsubscribed_at.is_some() && consent.as_of >= logs.backup_at {
-                (consent.resubscribed_at, consent.read_at) = (None, None);
+                consent.resubscribed_at = None;
+                consent.read_at = None;
                 keep_latest(&mut latest, id, consent);
             }
         }
     }
+
     for (&id, logged) in &latest {
         let (record, packed) = restore.holder(id)?;
         // A record that is still a pointer here is being unlinked, so apply only opt-outs to it.
@@ -117,6 +120,7 @@ pub fn apply(
         if record.pointer().is_some() && logged.unsubscribed_at.is_none() {
             continue;
         }
+
         let (machine, position) = restore.shard(record.id());
         let before = Consent::of(&record, (machine.shard.into(), position.index));
         if let Some(change) = change_of(&record, before, id, &latest) {
@@ -141,6 +145,7 @@ fn change_of(
         .chain([id])
         .map(|id| latest.get(&id).map_or(before, |logged| before.latest(*logged)))
         .collect();
+
     let opt_out = each.iter().filter_map(|c| c.unsubscribed_at).max();
     let consent = each.iter().map(|c| c.resubscribed_at).min()?;
     let is_backdated =
@@ -150,6 +155,7 @@ fn change_of(
     if (opt_out, consent) == (before.unsubscribed_at, before.resubscribed_at) {
         return None;
     }
+
     let mut change = CustomerChange::default();
     let mut set = |name: &str, value, at| {
         let occurred = Time(at);

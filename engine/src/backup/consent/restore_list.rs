@@ -125,6 +125,7 @@ fn additions<'a>(
         .filter(|e| e.pseudonym.is_empty())
         .map(|e| (e.workspace.as_str(), e.at))
         .collect();
+
     let mut added = BTreeMap::new();
     let mut add = |key: Key<'a>, at: i64, changed_at: i64| {
         if deleted.get(key.0).is_none_or(|until| *until < changed_at) {
@@ -132,11 +133,13 @@ fn additions<'a>(
             *known = at.max(*known);
         }
     };
+
     survivors(&logs.own, removals, |key, at, change| {
         if change.index > position || change.at >= logs.backup_at - CLOCK_MARGIN {
             add(key, at, change.at);
         }
     });
+
     for log in &logs.related {
         survivors(log, &Removals::of(log), |key, at, change| {
             // Ignore subscriptions from a related cluster, which may be only a test restore.
@@ -148,6 +151,7 @@ fn additions<'a>(
             }
         });
     }
+
     for erasure in erasures {
         let workspace = erasure.workspace.as_str();
         for entry in &erasure.suppressions {
@@ -185,6 +189,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
     for whole in erasures.iter().filter(|e| e.pseudonym.is_empty()) {
         list.clear(&whole.workspace);
     }
+
     let workspaces: Vec<String> = list.workspaces().map(str::to_owned).collect();
     let removals = Removals::of(&logs.own);
     let added = additions(logs, &removals, position, erasures);
@@ -198,6 +203,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
         );
         removals.remove(key, in_backup(entry.at)) && !added.contains_key(&key)
     };
+
     for workspace in &workspaces {
         if removals.replace(workspace, in_backup(i64::MIN)) {
             let all = list.starting_at(workspace, Default::default());
@@ -210,6 +216,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
         gone.retain(|entry| is_gone(workspace, entry));
         change(list, workspace, gone, Vec::new());
     }
+
     let mut unnamed = Unnamed::default();
     for (&(workspace, hash, reason, topic), &at) in &added {
         let known = entries_of(list, workspace, hash);
@@ -229,6 +236,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
         };
         change(list, workspace, Vec::new(), vec![Suppression { at, ..entry }]);
     }
+
     for erasure in erasures {
         let addresses = erasure.addresses.iter().map(String::as_str).collect();
         let found = readable_entries(&erasure.workspace, list, &addresses);

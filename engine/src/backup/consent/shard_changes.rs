@@ -117,6 +117,7 @@ impl Changes {
             || is_merge(decision)
             || decision.is_expiry()
             || decision.expires_by_age();
+
         match &decision.cause {
             Cause::Signal(signal) if sets_consent(decision) => {
                 self.signals.push(stored::ConsentSignal {

@@ -128,6 +128,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
             Some(_) => {}
         }
     }
+
     let counted = |(what, count): (&str, usize)| (count > 0).then(|| format!("{what}: {count}"));
     let carried = [
         ("removed people and service accounts", change.delete_principals.len()),
@@ -154,6 +155,7 @@ pub(super) fn restrict(catalog: &mut Catalog, later: Access, info: &mut RestoreI
                 .to_owned(),
         );
     }
+
     if !info.carried.is_empty() || Feature::FormerStaff.is_available_at(catalog.level) {
         change.departures = later.departures().to_vec();
     }
@@ -170,6 +172,7 @@ fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> 
         !wanted.is_empty()
             && wanted.without(state.permissions(&enabled, None, &grant.workspace)).is_empty()
     };
+
     let mut kept = before.clone();
     kept.disabled |= after.disabled;
     kept.grants.retain(|grant| after.grants.contains(grant) || allows(later, after, grant));
@@ -182,7 +185,10 @@ fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> 
             }
         }
     }
-    if let (Some(own), Some(theirs)) = (&mut kept.account, &after.account) {
+
+    if let Some(own) = &mut kept.account
+        && let Some(theirs) = &after.account
+    {
         own.certificate_names.retain(|name| theirs.certificate_names.contains(name));
         // An empty list allows any source.
         if own.sources.is_empty() {

@@ -44,6 +44,7 @@ fn no_broadcast_continues_by_itself() {
         ended_at: (state != Sending).then_some(1),
         ..Default::default()
     };
+
     // Columns: the batch number in the backup, the later state and batch number, the expected state
     // after the restore, and whether it warns of duplicate emails.
     for (before, later, expected, warns) in [
@@ -57,6 +58,7 @@ fn no_broadcast_continues_by_itself() {
         let mut all = Vec::from_iter(before.map(|batch| broadcast(Sending, batch)));
         keep_broadcast(&mut all, broadcast(later.0, later.1));
         broadcasts::restore(&mut all, &mut None, Time(2));
+
         let found = Vec::from_iter(
             all.iter().map(|b| (b.state(), b.batch, b.closed, b.note.contains("get it again"))),
         );

@@ -68,6 +68,7 @@ impl Content {
         {
             return self.add_json(names, &json, levels - 1);
         }
+
         if levels > 0 && text.contains('=') && !text.contains(char::is_whitespace) {
             let (path, query) = text.split_once('?').unwrap_or(("", text));
             let mut bystander = None;
@@ -84,6 +85,7 @@ impl Content {
                 return self.add_text(&name, query);
             }
         }
+
         if !text.is_empty() {
             self.add_field(names, text);
         }
@@ -140,6 +142,7 @@ impl Content {
                 self.identifiers.insert(Term::Unique.of(&self.workspace, &[value]));
             }
         }
+
         if !text.contains('@') && !has_enough_digits(&text) {
             return;
         }

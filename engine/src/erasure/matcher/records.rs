@@ -80,6 +80,7 @@ impl<'a> Wanted<'a> {
         if verdict.is_none() && !is_hinted {
             return Ok(None);
         }
+
         let mut book = AddressBook::new(self.definitions, customer);
         let mut since = record.last_at;
         if verdict.as_ref().is_none_or(|(how, _)| *how != RecordMatch::Key) {
@@ -88,6 +89,7 @@ impl<'a> Wanted<'a> {
                 book.add(decision);
             })?;
         }
+
         if verdict.as_ref().is_none_or(|(how, _)| *how == RecordMatch::Mention) {
             let known = book.addresses().into_iter().find(|one| self.compare(one).is_some());
             let earlier = known.map(|address| {
@@ -104,6 +106,7 @@ impl<'a> Wanted<'a> {
             let has_another = book.addresses().iter().any(|one| one.contains('@') == is_email);
             verdict = self.judge_signals(replica, hash, record, has_another)?;
         }
+
         Ok(verdict.map(|(relation, why)| Carrier {
             record: Some(v1::FoundRecord {
                 key: Some(identifier_to(&customer.key)),
@@ -138,6 +141,7 @@ impl<'a> Wanted<'a> {
                     && address_of(one).is_none()
             })
         };
+
         // A record whose key is not a linked identifier, such as an order ID, owns only that key.
         // Its other identifiers may still say which customer it belongs to.
         let is_linked = self.is_linked(&customer.key.name);
@@ -151,6 +155,7 @@ impl<'a> Wanted<'a> {
                 && !self.is_linked(&one.name)
                 && address_of(one).is_none()
         };
+
         let rivals = customer.links.conflicts.iter().map(|conflict| &conflict.owner);
         CarrierIdentity {
             owned: customer.owned().map(identifier_to).collect(),
@@ -224,6 +229,7 @@ impl<'a> Wanted<'a> {
         let is_shared = self.identity().is_some_and(|settings| {
             settings.is_junk(self.identifier) || settings.shared.iter().any(|shared| shared == name)
         });
+
         let (relation, remark) = if fields::foreign(customer)
             .any(|one| self.find_in(&one).is_some())
         {
@@ -307,6 +313,7 @@ impl<'a> Wanted<'a> {
             addresses.extend(customer.address(name).and_then(|text| normalize(&text).ok()));
         }
         addresses.extend(customer.owned().filter_map(address_of));
+
         // Secondary addresses such as `work_email` are often shared, so use them only if the
         // customer has no main address of that kind.
         let main: Vec<&str> = addresses.iter().map(|one| kind_of(one)).collect();
@@ -320,6 +327,7 @@ impl<'a> Wanted<'a> {
                 addresses.extend(found.filter(|one| !main.contains(&kind_of(one))));
             }
         }
+
         for address in &addresses {
             let value = self.compare(address).map_or(stable_part(address), |_| WANTED);
             details.add(kind_of(address), value);

@@ -95,6 +95,7 @@ impl Ranges<'_> {
         let Some(table) = tables.iter().find(|table| table.id() == id) else {
             return Ok(Vec::new());
         };
+
         let keys = &table.metadata.key_range;
         let overlaps = |other: &&Table| other.metadata.key_range.overlaps_with_key_range(keys);
         let overlapping = Vec::from_iter(tables.iter().filter(overlaps));
@@ -105,6 +106,7 @@ impl Ranges<'_> {
                 .find_map(|t| t.range(key.clone()..=key.clone()).next())
                 .transpose()
         };
+
         let read = self.scrub.store.faults.reading(DOING, || {
             let mut found = Vec::<InternalValue>::new();
             for prefix in self.prefixes.range(prefix_of(keys.min())..=prefix_of(keys.max())) {
@@ -137,6 +139,7 @@ impl Ranges<'_> {
             Some(level) => level,
         };
         self.scrub.require_room(TABLE_BYTES)?;
+
         // New tables enter through level 0, so first move its existing tables to a free level above
         // the others.
         let parked = (self.bytes(0) > 0).then(|| top - 2);
@@ -147,6 +150,7 @@ impl Ranges<'_> {
             let tables = written.map(|new| new.0).unwrap_or_default();
             Ok(tree.register_tables(&tables, None, None, &[], 0)?)
         })?;
+
         // Configure fjall's leveled strategy to merge exactly the new table down. It picks the
         // level that is furthest over its capacity, and numbers levels from the highest occupied
         // one.
@@ -160,6 +164,7 @@ impl Ranges<'_> {
                 strategy.with_table_target_size(TABLE_BYTES).with_level_ratio_policy(ratios)
             }
         })?;
+
         parked.map_or(Ok(()), |parked| self.shift(parked, 0))?;
         self.close_gaps().map(drop)
     }

@@ -56,6 +56,7 @@ fn fill(
             space.insert(key(n), value.as_slice())?;
             rows.insert(key(n), value);
         }
+
         next += count;
         space.tree.flush_active_memtable(0)?;
         match level {
@@ -64,6 +65,7 @@ fn fill(
             _ => space.tree.compact(Arc::new(MoveDown(0, *level)), 0)?,
         }
     }
+
     for n in (0..next).step_by(50) {
         if n % 100 == 0 {
             space.remove(key(n))?;
@@ -151,6 +153,7 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
         let space = start(&store)?.space("records").ok_or("no records")?;
         let expected = fill(&start(&store)?, &space, &[(6, 1_000), (5, 200)])?;
         space.tree.compact(Arc::new(PullDown(0, newest)), 0)?;
+
         let versions = || -> usize {
             let version = space.tree.current_version();
             let key = Slice::from(key(row));
@@ -162,11 +165,13 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
                 .count()
         };
         assert!(versions() > 0);
+
         let scrub = start(&store)?;
         scrub.delete_replaced(&space)?;
         let before = files(&space.path().join("tables"), |_| true)?;
         let prefixes = BTreeSet::from([ranges::prefix_of(&key(row))]);
         ranges::Ranges { scrub: &scrub, space: &space, prefixes }.compact()?;
+
         assert_eq!(versions(), 0);
         assert_eq!(before.iter().filter(|file| !file.exists()).count(), 1);
         has_rows(&store, &expected)?;
@@ -178,9 +183,8 @@ fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
 fn a_full_memtable_is_sealed_while_the_worker_waits_for_a_scrub() -> TestResult {
     let folder = tempfile::tempdir()?;
     let store = Store::open(folder.path())?;
-    let (Space::Fjall(marks), Space::Fjall(records)) = (&store.marks, &store.records) else {
-        unreachable!("it is on disk");
-    };
+    let Space::Fjall(marks) = &store.marks else { unreachable!("it is on disk") };
+    let Space::Fjall(records) = &store.records else { unreachable!("it is on disk") };
     let _flushes = marks.tree.get_flush_lock();
     marks.remove(NO_ROW)?;
     marks.rotate_memtable()?;

@@ -84,6 +84,7 @@ impl Router<'_> {
             if is_same(&ours, &theirs) {
                 continue;
             }
+
             if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
                 return Err(Failure::Refused(reason));
             }
@@ -110,6 +111,7 @@ impl Router<'_> {
             by: Some(by_to(by)),
             command_id: command_id.to_owned(),
         };
+
         let mut left = identifier.clone();
         // The loop ends when the unlink is complete: `walk` then finds the command's receipt at the
         // identifier's own record, and returns `None`.

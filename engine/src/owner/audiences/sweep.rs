@@ -71,6 +71,7 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
     // record behind the cursor.
     shard.customers.finish_decisions().await;
     commit(shard, &wanted, Some(from)).await?;
+
     let mut next = Some(from);
     let mut committed = Instant::now();
     while let Some(from) = next {
@@ -82,11 +83,13 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
         if wanted.iter().any(is_outdated) {
             return Ok(());
         }
+
         let reader = context.clone();
         let definitions = wanted.clone();
         let read = move || records_behind(&reader, &definitions, from).map_err(|e| e.to_string());
-        let read = async { context.env.executor.blocking(read).await };
-        let (behind, after) = turns::take(shard.runner.turns(), read).await.flatten()?;
+        let reading = async { context.env.executor.blocking(read).await };
+        let (behind, after) = turns::take(shard.runner.turns(), reading).await.flatten()?;
+
         let mut is_done = true;
         for records in behind.chunks(turns::REFRESHES) {
             is_done &= refresh(shard, records.to_vec()).await;
@@ -95,6 +98,7 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
             tokio::time::sleep(PAUSE).await;
             continue;
         }
+
         next = after;
         if next.is_none() || committed.elapsed() >= COMMIT_EVERY {
             commit(shard, &wanted, next).await?;
@@ -122,6 +126,7 @@ fn records_behind(
                 behind.push(CustomerKey::of(hash, record));
                 return Ok(());
             }
+
             reading.read_own(context, hash, record)?;
             let fill = reading.into_fill(context, record);
             let mut customer = Customer::clone(&record.customer);

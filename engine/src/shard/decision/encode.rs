@@ -46,6 +46,7 @@ impl Decision {
             counted,
             outcome: _,
         } = self;
+
         let returned = returned.as_deref().unwrap_or_default();
         let data = match cause {
             Cause::Signal(signal) => signal.data.len() + 2 * signal.attributes.len(),
@@ -53,6 +54,7 @@ impl Decision {
         };
         let mut out =
             Writer::with_capacity(USUAL_BYTES + PART_BYTES * parts.len() + data + returned.len());
+
         out.nested(1, |out| write_id(out, id));
         if let Some(previous) = previous {
             out.nested(2, |out| write_id(out, previous));
@@ -85,6 +87,7 @@ impl Decision {
         if let Some(counted) = counted {
             out.nested(40, |out| write_counted(out, counted));
         }
+
         out.finish().into()
     }
 }
@@ -104,6 +107,7 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
     }
     out.varint(3, u64::from(*run));
     out.varint(4, events.first().map_or(0, |first| first.number));
+
     for event in events {
         match &event.what {
             // One signal can add this event to every execution of its customer, so encode it
@@ -114,6 +118,7 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
             _ => out.message(5, &event_to_stored(event)),
         }
     }
+
     match fate {
         Some(BareFate::Ended) => out.present_bytes(6, ENDED),
         Some(_) => out.message(6, &fate_to(part.fate())),
@@ -165,6 +170,7 @@ mod tests {
             })),
             ..Default::default()
         };
+
         let part = stored::Part {
             journey: "cart".into(),
             instance: Some(String::new()),
@@ -175,6 +181,7 @@ mod tests {
             at: Some(0),
             origin: Some(stored::Origin { key: Some(customer.clone()), run: 1 }),
         };
+
         stored::Decision {
             id: Some(id(5)),
             previous: Some(id(4)),

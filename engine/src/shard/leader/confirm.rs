@@ -38,6 +38,7 @@ pub async fn run(
                 false
             }
         };
+
         for (request, reply) in gathered.drain(..) {
             request.reply(if confirmed { reply } else { Reply::NotOwner });
         }

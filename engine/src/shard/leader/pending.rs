@@ -192,12 +192,14 @@ impl Pending {
         let Some(waiter) = self.waiters.lock().remove(decision.id) else {
             return;
         };
+
         match verdict {
             Verdict::Applied { index, .. } => {
                 let content = decision.content;
                 let is_unchanged = (waiter.request.as_ref())
                     .is_some_and(|request| receipt::records_unchanged(&decision, &request.input));
                 let receipt = receipt::from_owned(decision, shard, index);
+
                 for follower in waiter.followers {
                     let differs = follower.content() != content;
                     let again = receipt::duplicate(receipt.clone(), differs);
@@ -264,15 +266,19 @@ impl Pending {
         waiting.sort_unstable();
         let orphans: Vec<Waiter> = waiting.iter().filter_map(|id| waiters.remove(*id)).collect();
         drop(waiters);
+
         for request in orphans.into_iter().flat_map(Waiter::all) {
             request.reply(Reply::NotOwner);
         }
+
         // Drop the cached entries. If an entry is applied after all, it is decoded from the log.
         self.entries.lock().clear();
+
         proposed.sort_unstable();
         let Some(latest) = proposed.last().map(|id| (id.term, id.node)) else {
             return;
         };
+
         let pending = self.clone();
         tokio::spawn(async move {
             let later =
@@ -287,6 +293,7 @@ impl Pending {
                     applied.wait_for(later).await.map(drop)
                 }
             };
+
             match lost {
                 Ok(()) => pending.not_owner(&proposed),
                 Err(_) => pending.unknown(&proposed, "the shard closed before it was applied"),

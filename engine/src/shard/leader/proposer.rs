@@ -80,6 +80,7 @@ pub async fn run(
     let mut gathered: Vec<Proposal> = Vec::new();
     let mut entry = 0u64;
     let mut next_at = Instant::now();
+
     loop {
         if gathered.is_empty() && proposals.recv_many(&mut gathered, BATCH_DECISIONS).await == 0 {
             return;
@@ -88,25 +89,13 @@ pub async fn run(
             tokio::time::sleep_until(next_at).await;
         }
         gather(&mut gathered, &mut proposals, &pace).await;
-        let mut bytes = 0;
-        let fits = gathered
-            .iter()
-            .take_while(|p| {
-                let first = bytes == 0;
-                bytes += p.bytes.len();
-                first || bytes <= BATCH_BYTES
-            })
-            .count();
+
+        let fits = count_that_fit(&gathered);
         let mut batch: Vec<Proposal> = gathered.drain(..fits).collect();
         let ids: Vec<DecisionId> = batch.iter().map(|p| p.decision.id).collect();
+
         entry += 1;
-        let audit = (0..)
-            .zip(&batch)
-            .filter_map(|(sub, proposal)| {
-                let row = Some(proposal.audit.as_deref()?.clone());
-                Some(stored::DecisionAudit { sub, row })
-            })
-            .collect();
+        let audit = audit_rows(&batch);
         let encoded = batch.iter_mut().map(|p| std::mem::take(&mut p.bytes));
         let message = stored::Decisions { audit, decisions: encoded.collect(), node, epoch, entry };
         let decisions: Vec<Arc<Decision>> = batch.into_iter().map(|p| p.decision).collect();
@@ -114,6 +103,7 @@ pub async fn run(
         pending.entries.lock().insert((epoch, entry), decisions);
         let body: Bytes = message.encode_to_vec().into();
         drop(message);
+
         let until = Instant::now() + deadline;
         pending.mark_proposed(&ids);
         let begun = Instant::now();
@@ -121,12 +111,14 @@ pub async fn run(
         let took = begun.elapsed();
         pace.entry(took);
         next_at = begun + took + commit_delay(ids.len(), took);
+
         let Err(error) = outcome else { continue };
         for decided in hashes {
             // A failed send is harmless: if the owner's loop has ended, there is no pending state
             // left to discard.
             let _ = stale.send(decided);
         }
+
         match error {
             ProposeError::NotOwner { .. }
             | ProposeError::TooLarge { .. }
@@ -141,6 +133,7 @@ pub async fn run(
             }
             error => {
                 tracing::warn!(%error, decisions = ids.len(), "the outcome of a proposed entry is unknown");
+
                 // The entry may still be applied, in which case apply answers its callers.
                 let pending = pending.clone();
                 let why = error.to_string();
@@ -151,6 +144,29 @@ pub async fn run(
             }
         }
     }
+}
+
+/// How many of the leading proposals fit into one entry. The first always does.
+fn count_that_fit(proposals: &[Proposal]) -> usize {
+    let mut bytes = 0;
+    proposals
+        .iter()
+        .take_while(|proposal| {
+            let is_first = bytes == 0;
+            bytes += proposal.bytes.len();
+            is_first || bytes <= BATCH_BYTES
+        })
+        .count()
+}
+
+fn audit_rows(batch: &[Proposal]) -> Vec<stored::DecisionAudit> {
+    (0..)
+        .zip(batch)
+        .filter_map(|(sub, proposal)| {
+            let row = Some(proposal.audit.as_deref()?.clone());
+            Some(stored::DecisionAudit { sub, row })
+        })
+        .collect()
 }
 
 /// Proposes a change to the shard as a whole, and waits until it has been applied or ignored.

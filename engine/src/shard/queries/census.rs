@@ -106,6 +106,7 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
                     stage: execution.visit.stage.clone(),
                 });
             }
+
             for failed in &execution.failed {
                 match Target::of(&failed.action) {
                     // Ignore emails that failed after few attempts. These are bounces, which occur
@@ -114,6 +115,7 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
                     target => add(Finding::Failing(target)),
                 }
             }
+
             for owed in &execution.owed {
                 match Target::of(&owed.action) {
                     target if owed.attempts >= FAILED_ATTEMPTS => add(Finding::Failing(target)),

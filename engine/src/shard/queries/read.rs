@@ -98,16 +98,19 @@ pub fn bucket(
             Some(Slot::Evicted(chain, _)) => chain,
             Some(slot) => return Ok((slot.open()?.unwrap_or_default(), None)),
         };
+
         let packed = match waiting {
             Some(packed) => Some(Bytes::copy_from_slice(&packed)),
             None => replica.history().evicted(replica.shard(), hash)?,
         };
         let Some(packed) = packed else { continue };
+
         let bucket = unpack(&packed)?;
         if chain_of(&bucket) == chain {
             return Ok((Arc::new(bucket), Some(packed)));
         }
     }
+
     Err(lost(replica, ReadError::Lost { hash }))
 }
 
@@ -141,6 +144,7 @@ pub fn first_answer(
         let state = replica.state().lock();
         (state.applied, state.waiting.receipt(id))
     };
+
     let recent = || -> Result<Option<u64>, ReadError> {
         let (bucket, _) = bucket(replica, customer)?;
         let mut recent = bucket.iter().flat_map(|c| &c.recent);
@@ -162,16 +166,19 @@ pub fn first_answer(
     let Some(index) = index else {
         return Ok(None);
     };
+
     for decision in decisions_at(replica, customer, index)? {
         if decision.id_hash == Some(id) {
             return Ok(Some(Found { content: decision.content, decision, index }));
         }
     }
+
     // The record has expired, so treat the input as new. Receipts expire a whole day at a time, and
     // can outlive their records if the retention period is short.
     if bucket(replica, customer)?.0.first().is_some_and(|known| index < known.complete_from()) {
         return Ok(None);
     }
+
     // This is certainly a duplicate, but its result is lost. Failing is safer than processing it
     // twice.
     Err(lost(replica, ReadError::Missing { index }))
@@ -235,6 +242,7 @@ pub fn records_while(
             None => f(record),
         }
     };
+
     let mut last = None;
     let mut more = Ok(true);
     let history = replica.history();
@@ -250,6 +258,7 @@ pub fn records_while(
     if !more? {
         return Ok(());
     }
+
     for record in waiting {
         let place = (record.index, record.sub);
         if record.index >= from && Some(place) > last && !f(record)? {
@@ -292,6 +301,7 @@ pub fn ended(
     let is_wanted = |customer: u64, index: u64| {
         index <= applied && deleted.get(&customer).is_none_or(|at| index > *at)
     };
+
     let history = replica.history();
     let stored = history.ended_where(replica.shard(), (from, to), at_most, is_wanted)?;
     let mut all: BTreeMap<RunKey, stored::EndedExecution> = stored.into_iter().collect();
@@ -302,6 +312,7 @@ pub fn ended(
             all.insert(key, ended);
         }
     }
+
     let mut found = Vec::with_capacity(all.len().min(at_most));
     for (key, ended) in all.into_iter().take(at_most) {
         let customer = need(ended.customer, "the customer of an ended execution")?;
@@ -366,10 +377,12 @@ pub fn by_id(
 ) -> Result<Option<Arc<Execution>>, ReadError> {
     let is =
         |e: &Execution| e.run == id.run && slot_hash(&e.journey, e.instance.as_deref()) == id.slot;
+
     if !customer.linking.adopted.is_empty() {
         if let Some(execution) = customer.execution_by_id(id) {
             return Ok(Some(execution.clone()));
         }
+
         // A merge gives an execution a new run number but keeps its ID. The index uses the new
         // number, so search all runs of the journey and instance.
         let hash = customer_hash(&customer.workspace, &customer.customer.key);
@@ -380,13 +393,16 @@ pub fn by_id(
             .find(|e| e.execution.id(&e.workspace) == id);
         return Ok(found.map(|e| e.execution));
     }
+
     if let Some(execution) = customer.executions.iter().find(|e| is(e)) {
         return Ok(Some(execution.clone()));
     }
+
     let key = (id.customer, id.slot, id.run);
     if let Some(execution) = ended_of(replica, customer, key)? {
         return Ok(Some(execution));
     }
+
     let run = customer.customer.runs.iter().find(|r| {
         slot_hash(&r.journey, r.instance.as_deref()) == id.slot && (1..=r.run).contains(&id.run)
     });
@@ -423,6 +439,7 @@ pub fn signals_before(
         if decision.workspace != customer.workspace || decision.customer != customer.customer.key {
             return Ok(true);
         }
+
         let begins = decision.parts.iter().any(|p| {
             p.run == execution.run
                 && p.journey == execution.journey
@@ -431,6 +448,7 @@ pub fn signals_before(
         if begins {
             return Ok(false);
         }
+
         if let stored::cause::Cause::Signal(sent) = decision.cause {
             let mut signal = signal_from_stored(sent)?;
             signal.time = Some(decision.occurred);

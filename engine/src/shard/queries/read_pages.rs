@@ -119,6 +119,7 @@ pub(crate) fn page<T>(
     let mut records = BTreeMap::new();
     let mut types = Vec::new();
     let mut bytes = 0;
+
     let last_batch = loop {
         let workspace = &request.workspace;
         let mut batch = take_batch(replica, workspace, page.cursor, &mut types);
@@ -131,7 +132,9 @@ pub(crate) fn page<T>(
             records.remove(hash);
         }
         page.replaced.append(&mut batch.changed);
-        (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
+        page.cursor = Some(batch.cursor);
+        page.last = batch.is_last;
+
         prefetch(replica, &mut batch.slots);
         let mut pass = Pass {
             applied: batch.applied,
@@ -140,7 +143,8 @@ pub(crate) fn page<T>(
         };
         for taken in std::mem::take(&mut batch.slots) {
             if until.is_some() && bytes >= TRACE_PAGE_BYTES {
-                (page.cursor, page.last) = (Some(taken.before), false);
+                page.cursor = Some(taken.before);
+                page.last = false;
                 break;
             }
             match read(&taken, &mut pass) {
@@ -155,11 +159,13 @@ pub(crate) fn page<T>(
                 Err(error) => return Err(error),
             }
         }
+
         let is_full = |until| bytes >= TRACE_PAGE_BYTES || Instant::now() >= until;
         if page.last || until.is_some_and(is_full) {
             break batch;
         }
     };
+
     let header = v1::ShardTraces {
         position: Some(v1::Position { shard, index: last_batch.applied }),
         page: until.map(|_| page),
@@ -213,8 +219,10 @@ fn take_batch(
     let start = v1::TraceCursor { journal: journal.id, changes: journal.end(), next: Some(0) };
     let (mut cursor, mut changed) = resumed.unwrap_or((start, Vec::new()));
     let has_all_changes = cursor.changes == journal.end();
+
     let mut seen = HashSet::new();
     changed.retain(|(_, hash)| cursor.next.is_none_or(|next| *hash < next) && seen.insert(*hash));
+
     let take = |hash: u64, slot: &Slot, before| Taken {
         hash,
         slot: slot.clone(),
@@ -240,6 +248,7 @@ fn take_batch(
         }));
         cursor.next = unread.next().map(|(hash, _)| *hash);
     }
+
     // Types are only ever appended, but a restarted scan may be reading another replica's state, so
     // reload them.
     if restarted {
@@ -247,6 +256,7 @@ fn take_batch(
     }
     let added = state.traces.types().iter().skip(types.len());
     types.extend(added.cloned());
+
     Batch {
         applied: state.applied,
         cursor,

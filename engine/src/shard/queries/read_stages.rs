@@ -67,6 +67,7 @@ pub(in crate::shard) fn stages_here(
     let Some(slot) = slot else {
         return Ok(StagesHere::default());
     };
+
     let known = known(replica, paths, hash, &slot, applied)?;
     let is_it = |path: &&StagePath| {
         path.run == execution.run
@@ -77,6 +78,7 @@ pub(in crate::shard) fn stages_here(
     let Some(path) = known.iter().find(is_it) else {
         return Ok(StagesHere::default());
     };
+
     let remembered = paths.0.lock();
     let names = &remembered.names.names;
     let name = |number: u32| names.get(number as usize - 1).cloned();
@@ -119,15 +121,18 @@ fn read(
         if record.index > applied {
             return Ok(false);
         }
+
         // Ignore the records before an expiry. They remain on disk only until the next checkpoint.
         if record.is_expiry() {
             found.clear();
         }
+
         let decision = DecisionMoves::decode(record.bytes)
             .map_err(|e| Unreadable { what: "the moves of a decision", why: e.to_string() })?;
         if decision.parts.is_empty() {
             return Ok(true);
         }
+
         let customer = identifier_from(decision.customer.unwrap_or_default());
         for part in decision.parts {
             let whose = (&decision.workspace, &customer);
@@ -152,6 +157,7 @@ fn take(
             && path.workspace == *workspace
             && path.customer == *customer
     };
+
     let mut place = found.iter().rposition(is_it);
     let origin = part.origin;
     let new_path = || StagePath {
@@ -168,17 +174,24 @@ fn take(
         place = Some(found.len());
         found.push(new_path());
     }
+
     for event in part.events {
         let Some(what) = event.what else {
             continue;
         };
-        if let (What::Ended(_), Some(at)) = (&what, place) {
+        if let What::Ended(_) = &what
+            && let Some(at) = place
+        {
             found[at].has_ended = true;
         }
-        if let (What::Moved(moved), Some(at), Some(_)) = (&what, place, &origin) {
+        if let What::Moved(moved) = &what
+            && let Some(at) = place
+            && origin.is_some()
+        {
             let left = || (moved.visit.saturating_sub(1), moved.from.clone());
             found[at].adopted_in.get_or_insert_with(left);
         }
+
         let (name, version) = match what {
             What::Started(started) => (started.stage, Some(started.version)),
             What::Moved(moved) => (moved.to, None),
@@ -196,6 +209,7 @@ fn take(
             },
             _ => continue,
         };
+
         let at = match (place, version) {
             (Some(at), None) => at,
             // The execution's `Started` event is missing. Skip it here; other reads report the

@@ -101,6 +101,7 @@ pub fn went(
     if execution.origin.is_none() {
         return Ok(test(&stages));
     }
+
     let current = || (execution.visit.number, execution.visit.stage.clone());
     let (adopted_in, stage) = here.adopted_in.unwrap_or_else(current);
     stages.insert(0, stage);
@@ -113,12 +114,14 @@ pub fn went(
             ..Default::default()
         }));
     }
+
     if test(&stages) {
         return Ok(true);
     }
     if adopted_in <= 1 {
         return Ok(false);
     }
+
     let mut all = earlier(context, (workspace, hash), execution, adopted_in)?.to_vec();
     all.extend(stages);
     Ok(test(&all))
@@ -141,17 +144,17 @@ fn earlier(
         }
         cache.erasures
     };
+
     let (bucket, _) = read::bucket(context, hash)?;
     let record = customer_of(&bucket, workspace, &execution.customer);
     let (Some(record), Some(origin)) = (record, &execution.origin) else {
         // The customer has just been erased.
         return Ok(Arc::default());
     };
+
     // Simulations run blocking work on the runtime's own thread, where `block_on` is not allowed.
-    let (Some(records), Executor::Threads) = (context.remote.records(), &context.env.executor)
-    else {
-        return Err(ReadError::Elsewhere);
-    };
+    let Some(records) = context.remote.records() else { return Err(ReadError::Elsewhere) };
+    let Executor::Threads = &context.env.executor else { return Err(ReadError::Elsewhere) };
     let moves = Handle::current().block_on(async {
         let mut search = Search {
             records: &*records,
@@ -164,6 +167,7 @@ fn earlier(
         if search.is_complete() {
             return Some(search.moves);
         }
+
         // If this record has itself been merged since, the list of linked records to search is now
         // at the surviving customer.
         let customer = match record.pointer() {
@@ -173,6 +177,7 @@ fn earlier(
                 router.resolve(&execution.customer).await.ok()?.customer
             }
         };
+
         let adopted = record.linking.adopted.iter().map(|(key, _)| key);
         let linked = customer.owned().chain(&customer.links.separated);
         let mut seen = vec![&origin.key];
@@ -184,8 +189,10 @@ fn earlier(
         }
         Some(search.moves)
     });
+
     let moves = moves.ok_or(ReadError::Elsewhere)?;
     let stages: Arc<[String]> = stages_before(&moves, adopted_in).into();
+
     let mut cache = context.earlier_stages.0.lock();
     if cache.erasures == erasures {
         cache.put(workspace, key, &stages);
@@ -223,6 +230,7 @@ impl Search<'_> {
             page_size: PAGE,
             ..Default::default()
         };
+
         loop {
             let page = self.records.timeline(request.clone());
             let page = timeout(PATIENCE, page).await.ok()??;
@@ -234,6 +242,7 @@ impl Search<'_> {
                     self.moves.insert(moved.visit, moved);
                 }
             }
+
             if page.next_page_token.is_empty() || self.is_complete() {
                 return Some(());
             }

@@ -40,6 +40,7 @@ impl Detail<'_> {
             Detail::Verdict(audience) => Some(audience),
             Detail::Profile => None,
         };
+
         let has_measures = audience.is_some_and(|audience| !audience.measures().is_empty());
         let mut oldest = i64::MAX;
         let mut is_unused = |attribute: &[u8]| -> Result<bool, Unreadable> {
@@ -55,6 +56,7 @@ impl Detail<'_> {
             let name = wire::field(attribute, 1)?.bytes;
             Ok(audience.is_some_and(|audience| !audience.reads(name)))
         };
+
         wire::without(state, |field| match field.number {
             // attributes; the decoder reports a malformed one
             4 => is_unused(field.bytes).unwrap_or(false),
@@ -95,6 +97,7 @@ pub fn buckets(
         next = after;
         Some(batch)
     });
+
     batches.flat_map(move |batch| {
         let stored = prefetch(replica, batch.iter().map(|(hash, slot)| (*hash, slot)));
         batch.into_iter().map(move |(hash, slot)| {
@@ -124,9 +127,11 @@ pub(super) fn prefetch<'a>(
     batch: impl Iterator<Item = (u64, &'a Slot)>,
 ) -> Vec<(u64, Bytes)> {
     let mut evicted = batch.filter(|(_, slot)| matches!(slot, Slot::Evicted(..)));
-    let (Some((first, _)), others @ 1..) = (evicted.next(), evicted.count()) else {
+    let Some((first, _)) = evicted.next() else { return Vec::new() };
+    let others = evicted.count();
+    if others == 0 {
         return Vec::new();
-    };
+    }
     let stored = replica.history().evicted_from(replica.shard(), first, others + 1);
     stored.unwrap_or_default()
 }

@@ -47,6 +47,7 @@ pub fn apply(
         state.opened.forget(decision.hash);
         return tombstone::apply(state, (index, sub), decision, step, bytes);
     }
+
     state.journals.record(&decision.workspace, decision.hash);
     let was_evicted = matches!(state.buckets.get(&decision.hash), Some(Slot::Evicted(..)));
     if was_evicted {
@@ -66,8 +67,10 @@ pub fn apply(
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
+
     let is_in_census = state.census.covers(decision.hash);
     let hourly_since = state.hourly_since();
+
     // Take the counters out temporarily, so that they and the bucket can both be borrowed mutably.
     let mut counters = std::mem::take(&mut state.counters);
     let mut traces = std::mem::take(&mut state.traces);
@@ -78,6 +81,7 @@ pub fn apply(
             return Err(error);
         }
     };
+
     let place = bucket
         .iter()
         .position(|c| c.workspace == decision.workspace && c.customer.key == decision.customer)
@@ -93,6 +97,7 @@ pub fn apply(
         }
         return Ok(Verdict::Ignored);
     }
+
     let found_before = is_in_census.then(|| findings(bucket));
     let place = place.unwrap_or_else(|| {
         let fresh = Customer::new(decision.customer.clone());
@@ -101,21 +106,23 @@ pub fn apply(
         bucket.push(CustomerState::new(decision.workspace.clone(), fresh, index));
         bucket.len() - 1
     });
-    let new = bucket[place].last.is_none() || tombstone::revive(&mut bucket[place], decision);
+    let is_new = bucket[place].last.is_none() || tombstone::revive(&mut bucket[place], decision);
     let customer = &mut bucket[place];
     let memberships = customer.customer.audiences.clone();
     let awaited = customer.customer.awaited_journeys();
-    let step = match &decision.cause {
+
+    let link_result = match &decision.cause {
         Cause::Link(step) => linking::record::apply(customer, step, &mut counters).map(Some),
         _ => Ok(None),
     };
-    let step = match step {
-        Ok(step) => step,
+    let customers_added = match link_result {
+        Ok(added) => added,
         Err(error) => {
             (state.counters, state.traces) = (counters, traces);
             return Err(error);
         }
     };
+
     let mut notes =
         Notes { unmatched: Vec::with_capacity(customer.executions.len()), ..Notes::default() };
     let outcome = decision.outcome.as_ref();
@@ -126,6 +133,7 @@ pub fn apply(
     }
     traces.add(customer, decision, index);
     crate::shard::send_log::apply(customer, decision);
+
     customer.last = Some(decision.id);
     if !decision.is_passive() {
         customer.last_at = decision.at;
@@ -137,20 +145,22 @@ pub fn apply(
     if let Some(hash) = decision.id_hash {
         customer.remember(Recent { hash, index });
     }
-    let memberships = (memberships != customer.customer.audiences)
+
+    let membership_change = (memberships != customer.customer.audiences)
         .then(|| (memberships, customer.customer.audiences.clone()));
-    let leaves = decision.evicts(was_evicted) && idle_since(bucket).is_some();
+    let should_evict = decision.evicts(was_evicted) && idle_since(bucket).is_some();
     if let Some(before) = found_before {
         let after = findings(bucket);
         state.census.replace(before, after);
     }
     (state.counters, state.traces) = (counters, traces);
+
     state.count_hourly(decision, hourly_since, notes.occurrences);
-    if let Some((before, after)) = memberships {
+    if let Some((before, after)) = membership_change {
         state.audiences.count(&decision.workspace, &before, &after, decision.at);
     }
-    state.customers += u64::from(new);
-    if let Some(customers) = step {
+    state.customers += u64::from(is_new);
+    if let Some(customers) = customers_added {
         state.customers = state.customers.saturating_add_signed(customers);
         state.merge_steps += 1;
         if let Cause::Link(link) = &decision.cause
@@ -160,31 +170,45 @@ pub fn apply(
         }
     }
     state.last_at = state.last_at.max(decision.at);
+
     if index > state.history_up_to {
         let record = Record { index, sub, bytes: bytes.clone() };
-        state.waiting.push(decision.hash, record, decision.id_hash);
-        if decision.counted.as_ref().is_some_and(|c| c.streamed) {
-            let workspace = workspace_hash(decision.workspace.as_bytes());
-            let position = (index, decision.hash);
-            state.waiting.add_streamed(workspace, position, decision.at);
-        }
-        if decision.is_expiry() {
-            state.waiting.expired(decision.hash, index);
-        }
-        for execution in notes.ended {
-            let slot = slot_hash(&execution.journey, execution.instance.as_deref());
-            let ended = ended(decision, index, &execution);
-            state.waiting.ended((decision.hash, slot, execution.run), ended.encode_to_vec().into());
-        }
-        unmatched::note(&mut state.waiting, decision, (index, sub), &notes.unmatched);
+        add_to_history(state, decision, record, notes.ended, &notes.unmatched);
     }
+
     if decision.expires_by_age() {
         crate::expiry::apply(state, index, decision, place)?;
     }
-    if leaves {
+    if should_evict {
         state.leave(decision.hash, index);
     }
     Ok(Verdict::Applied { index, sub })
+}
+
+/// Buffers a decision's record and its index entries until the next checkpoint.
+fn add_to_history(
+    state: &mut ShardState,
+    decision: &Decision,
+    record: Record,
+    ended_executions: Vec<Arc<Execution>>,
+    unmatched_signals: &[Unmatched<'_>],
+) {
+    let Record { index, sub, .. } = record;
+    state.waiting.push(decision.hash, record, decision.id_hash);
+
+    if decision.counted.as_ref().is_some_and(|c| c.streamed) {
+        let workspace = workspace_hash(decision.workspace.as_bytes());
+        state.waiting.add_streamed(workspace, (index, decision.hash), decision.at);
+    }
+    if decision.is_expiry() {
+        state.waiting.expired(decision.hash, index);
+    }
+    for execution in ended_executions {
+        let slot = slot_hash(&execution.journey, execution.instance.as_deref());
+        let ended = ended(decision, index, &execution);
+        state.waiting.ended((decision.hash, slot, execution.run), ended.encode_to_vec().into());
+    }
+    unmatched::note(&mut state.waiting, decision, (index, sub), unmatched_signals);
 }
 
 /// The index entries and hourly counts that a decision produces.
@@ -242,19 +266,23 @@ fn change_customer<'a>(
             || !Arc::ptr_eq(&outcome.customer, &to.customer)
             || !decision.change.is_empty()
     });
+
     #[cfg(debug_assertions)]
     let evolved = outcome.is_some().then(|| evolved(to, decision, index));
+
     match outcome {
         Some(outcome) => to.customer = outcome.customer.clone(),
         None if decision.change.is_empty() => {}
         None => Arc::make_mut(&mut to.customer).apply(&decision.change),
     }
+
     let counted = decision.counted.as_ref();
     if let Some(engagement) = counted.and_then(|counted| counted.engagement.as_deref()) {
         counters.count_engagement(&decision.workspace, engagement);
         let occurrence = Occurrence::of_engagement(engagement, decision.at);
         notes.occurrences.push(occurrence);
     }
+
     let mut in_state = InOrder::default();
     let mut in_outcome = InOrder::default();
     for part in decision.parts.iter().filter(|p| !p.events.is_empty()) {
@@ -265,34 +293,17 @@ fn change_customer<'a>(
         if is_quarantined {
             continue;
         }
+
         let is_it = |e: &Arc<Execution>| {
             e.run == part.run && e.journey == part.journey && e.instance == part.instance
         };
         let place = in_state.position(&to.executions, is_it);
         let before = place.map(|i| &to.executions[i]);
-        let is_unmatched = part.unmatched().is_some();
-        if !is_unmatched {
-            counters.count_on_replica(
-                &decision.workspace,
-                before.map(|b| &**b),
-                &part.events,
-                counted.is_some(),
-            );
+
+        if part.unmatched().is_none() {
+            count_part(counters, notes, decision, part, before.map(Arc::as_ref));
         }
-        if !is_unmatched && let Some(counted) = counted {
-            let before = before.map(|b| &**b);
-            // `hourly` doubles as the flag for feature level 9, from which retries after a merge
-            // are counted too.
-            counters.count_messages(
-                &decision.workspace,
-                before,
-                &part.events,
-                counted.hourly,
-                counted.manual_skips,
-            );
-            let occurrences = Occurrence::among(before, &part.events, counted.by_event_time);
-            notes.occurrences.extend(occurrences);
-        }
+
         // A release processes the first signal in the execution's queue.
         let waited = match &decision.cause {
             Cause::Release(_) => before.and_then(|e| e.waiting.first().cloned()),
@@ -313,6 +324,7 @@ fn change_customer<'a>(
                 catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, part)))
             }
         };
+
         match after {
             Ok(Some(after)) => {
                 notes.take(part, &after, waited.as_ref());
@@ -326,24 +338,10 @@ fn change_customer<'a>(
                 }
             }
             Ok(None) => {}
-            Err(panic) => {
-                let why = panic_text(panic.as_ref());
-                tracing::error!(
-                    journey = part.journey,
-                    index,
-                    why,
-                    "an execution's events cannot be applied: it is quarantined"
-                );
-                to.quarantined.push(Quarantine {
-                    journey: part.journey.clone(),
-                    instance: part.instance.clone(),
-                    run: part.run,
-                    why,
-                    index,
-                });
-            }
+            Err(panic) => quarantine(to, part, panic_text(panic.as_ref()), index),
         }
     }
+
     #[cfg(debug_assertions)]
     if let Some(evolved) = evolved {
         assert_eq!(
@@ -351,6 +349,47 @@ fn change_customer<'a>(
             "the owner's state differs from the state that its events produce"
         );
     }
+}
+
+/// Adds one execution's events to the counters. `before` is its state before those events.
+fn count_part(
+    counters: &mut Tally,
+    notes: &mut Notes<'_>,
+    decision: &Decision,
+    part: &DecisionPart,
+    before: Option<&Execution>,
+) {
+    let workspace = &decision.workspace;
+    counters.count_on_replica(workspace, before, &part.events, decision.counted.is_some());
+
+    if let Some(counted) = &decision.counted {
+        // `hourly` doubles as the flag for feature level 9, from which retries after a merge are
+        // counted too.
+        counters.count_messages(
+            workspace,
+            before,
+            &part.events,
+            counted.hourly,
+            counted.manual_skips,
+        );
+        notes.occurrences.extend(Occurrence::among(before, &part.events, counted.by_event_time));
+    }
+}
+
+fn quarantine(customer: &mut CustomerState, part: &DecisionPart, why: String, index: u64) {
+    tracing::error!(
+        journey = part.journey,
+        index,
+        why,
+        "an execution's events cannot be applied: it is quarantined"
+    );
+    customer.quarantined.push(Quarantine {
+        journey: part.journey.clone(),
+        instance: part.instance.clone(),
+        run: part.run,
+        why,
+        index,
+    });
 }
 
 /// The state of a command's execution before the command. The decision carries it if the execution

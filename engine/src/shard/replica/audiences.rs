@@ -24,8 +24,7 @@ impl AudienceState {
         after: &Memberships,
         at: Time,
     ) {
-        let dropped = after.record().dropped;
-        let dropped = dropped.saturating_sub(before.record().dropped);
+        let dropped = after.record().dropped.saturating_sub(before.record().dropped);
         if dropped == 0 && before.counted_in().eq(after.counted_in()) {
             return;
         }

@@ -128,6 +128,7 @@ mod tests {
                     3 => (buckets.get_mut(&hash).map(replace), tree.get_mut(&hash).map(replace)),
                     _ => (buckets.insert(hash, slot.clone()), tree.insert(hash, slot)),
                 };
+
                 assert_eq!(found.map(|s| s.bytes()), expected.map(|s| s.bytes()));
                 assert_eq!(buckets.len(), tree.len());
                 for start in [Bound::Included(hash), Bound::Excluded(hash), Bound::Unbounded] {

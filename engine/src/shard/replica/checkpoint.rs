@@ -53,11 +53,13 @@ impl ShardCut {
             hashes.sort_unstable();
             hashes.into_iter().map(|hash| (hash, state.buckets.get(&hash).cloned())).collect()
         };
+
         let dirty = std::mem::take(&mut state.dirty);
         state.dirty_taken.extend(dirty);
         let taken = state.waiting.take();
         let meta = write_meta(&state, index);
         drop(state);
+
         ShardCut {
             shard,
             shared: shared.clone(),

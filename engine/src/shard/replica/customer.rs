@@ -258,6 +258,7 @@ impl CustomerState {
             hashes.extend_from_slice(&recent.hash.to_be_bytes());
         }
         let mut hashes = bytes::Bytes::from(hashes);
+
         let mut to = stored::CustomerState {
             workspace: self.workspace.clone(),
             last: self.last.map(Into::into),
@@ -310,6 +311,7 @@ impl CustomerState {
                     .map(|hash| Recent { hash: u128::from_be_bytes(hash), index: r.index })
             })
             .collect::<Result<_, _>>()?;
+
         Ok(CustomerState {
             workspace: from.workspace,
             customer: Arc::new(customer),

@@ -3,8 +3,9 @@
 
 use crate::audit;
 use crate::backup::consent::shard_changes::{self, ShardJournal};
+use crate::convert::Unreadable;
 use crate::erasure::tombstone;
-use crate::history::{Damaged, Keep, Store};
+use crate::history::{Damaged, Keep, Record, Store};
 use crate::shard::apply::apply;
 use crate::shard::checkpoint::{Restoring, ShardCut};
 use crate::shard::customer::{Slot, chain_of_packed};
@@ -169,22 +170,25 @@ impl ShardMachine {
         let entry = stored::Decisions::decode(body.clone())
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
         self.audit(at, entry.node);
+
         // Move the decisions out, so that each is freed right after its receipt and the next
         // receipt can reuse its memory.
-        let mut mine = self.pending.take_entry(&entry).map(Vec::into_iter);
+        let mut own_decisions = self.pending.take_entry(&entry).map(Vec::into_iter);
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
         let mut applied = Vec::with_capacity(entry.decisions.len());
+
         {
             let mut state = self.state.lock();
             for (sub, bytes) in entry.decisions.iter().enumerate() {
-                let decision = match mine.as_mut().and_then(Iterator::next) {
+                let decision = match own_decisions.as_mut().and_then(Iterator::next) {
                     Some(decision) => decision,
                     None => Arc::new(
                         Decision::decode(bytes)
                             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string())),
                     ),
                 };
+
                 // If this node lost and regained leadership before appending a decision, the
                 // decision counts as lost. Its caller has been told so, or will be.
                 let of_leader = (decision.id.term, decision.id.node) == (at.term, at.node);
@@ -195,6 +199,7 @@ impl ShardMachine {
                     state.ignored += 1;
                     Verdict::Ignored
                 };
+
                 if let Some(indexes) = &state.indexes {
                     indexes.changed(decision.hash, decision.erasure().is_some());
                 }
@@ -209,6 +214,7 @@ impl ShardMachine {
                 });
                 verdicts.push((decision, verdict));
             }
+
             for audited in &entry.audit {
                 if let Some((_, Verdict::Applied { .. })) = verdicts.get(audited.sub as usize)
                     && let Some(row) = audited.row.clone()
@@ -217,7 +223,10 @@ impl ShardMachine {
                     rows.push(audit::link(chain, Some(self.shard), index, row));
                 }
             }
-            (state.applied, state.last_entry) = (index, index);
+
+            state.applied = index;
+            state.last_entry = index;
+
             // Pack now, so that a flood of new customers does not stay unpacked until the next
             // tick.
             let idle = crate::shard::state::idle_before(Instant::now());
@@ -225,14 +234,17 @@ impl ShardMachine {
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
             self.history_full.store(full, Ordering::Relaxed);
         }
+
         self.history.queue_audit(Some(self.shard), &rows);
-        if mine.is_some() {
+        if own_decisions.is_some() {
             rows.iter().for_each(audit::log);
         }
+
         if let Some(actions) = &*self.actions.lock() {
             // The scheduler may have stopped.
             let _ = actions.send(applied);
         }
+
         for ((decision, verdict), record) in verdicts.into_iter().zip(&entry.decisions) {
             if matches!(verdict, Verdict::Applied { .. }) && self.watchers.receiver_count() > 0 {
                 let _ = self.watchers.send(WatchedDecision {
@@ -262,7 +274,8 @@ impl ShardMachine {
             state.last_at = Time(entry.at);
             state.hourly.since = state.hourly.since.min(Some(Time(entry.at)));
         }
-        (state.applied, state.last_entry) = (index, index);
+        state.applied = index;
+        state.last_entry = index;
         self.catalog.send_replace(state.catalog);
     }
 }
@@ -282,6 +295,25 @@ impl Replica for ShardMachine {
 /// Stops the replica at an entry that this release cannot apply, because it must not be skipped.
 fn stop(shard: u16, index: u64, why: &str) -> ! {
     panic!("shard {shard} cannot apply log entry {index}: {why}")
+}
+
+/// Applies one history record to a state that is being rebuilt.
+fn replay_record(state: &mut ShardState, record: &Record) -> Result<(), Unreadable> {
+    let decision = Decision::decode(&record.bytes)?;
+    if let Some(step) = decision.erasure() {
+        tombstone::replace(state, record.index, &decision, step)?;
+        return Ok(());
+    }
+
+    if let Some(remainder) = &decision.returned
+        && (decision.is_expiry() || decision.expires_by_age())
+    {
+        // The records before an expiry may have been deleted. Mark the bucket as evicted, so that
+        // `apply` loads the state that this decision carries.
+        state.put(decision.hash, Slot::Evicted(chain_of_packed(remainder)?, None));
+    }
+    apply(state, record.index, record.sub, &decision, &record.bytes)?;
+    Ok(())
 }
 
 impl Machine for ShardMachine {
@@ -349,6 +381,7 @@ impl Machine for ShardMachine {
     fn restore_end(&self, at: Option<Position>) -> Result<(), String> {
         let restoring = self.restoring.lock().take().unwrap_or_default();
         let mut state = restoring.finish().map_err(|e| e.to_string())?;
+
         let mark = self.history.mark(self.shard).map_err(|e| e.to_string())?;
         let up_to = mark.map_or(0, |m| m.up_to);
         if let Some(at) = at
@@ -366,6 +399,7 @@ impl Machine for ShardMachine {
             // earlier has lost data. Stop writing to it, because new records would hide the gap.
             self.history.mark_corrupt(why);
         }
+
         self.finish_deletions()?;
         state.applied = at.map_or(0, |p| p.index);
         state.restored = state.applied;
@@ -380,6 +414,7 @@ impl Machine for ShardMachine {
         let Some(mark) = self.history.mark(self.shard).map_err(|e| e.to_string())? else {
             return Ok(None);
         };
+
         self.restoring.lock().take();
         let meta = mark.meta.unwrap_or_default();
         let mut fresh = ShardState {
@@ -389,38 +424,22 @@ impl Machine for ShardMachine {
             traces: Traces::from_meta(&meta),
             ..Default::default()
         };
-        let mut bad = None;
+
+        let mut failure = None;
         let read = self.history.each_record(self.shard, |_, record| {
-            if record.index <= mark.up_to && bad.is_none() {
-                let applied = Decision::decode(&record.bytes).and_then(|decision| {
-                    if let Some(step) = decision.erasure() {
-                        let index = record.index;
-                        let sub = record.sub;
-                        tombstone::replace(&mut fresh, index, &decision, step)?;
-                        return Ok(Verdict::Applied { index, sub });
-                    }
-                    if let Some(remainder) = decision
-                        .returned
-                        .as_ref()
-                        .filter(|_| decision.is_expiry() || decision.expires_by_age())
-                    {
-                        // The records before an expiry may have been deleted. Mark the bucket as
-                        // evicted, so that `apply` loads the state that this decision carries.
-                        fresh.put(decision.hash, Slot::Evicted(chain_of_packed(remainder)?, None));
-                    }
-                    apply(&mut fresh, record.index, record.sub, &decision, &record.bytes)
-                });
-                if let Err(e) = applied {
-                    bad = Some(e.to_string());
+            if record.index <= mark.up_to && failure.is_none() {
+                if let Err(e) = replay_record(&mut fresh, &record) {
+                    failure = Some(e.to_string());
                 }
                 fresh.pack_idle(Instant::now(), 64);
             }
             Ok(())
         });
         read.map_err(|e| e.to_string())?;
-        if let Some(why) = bad {
+        if let Some(why) = failure {
             return Err(why);
         }
+
         crate::shard::checkpoint::read_meta(&mut fresh, meta).map_err(|e| e.to_string())?;
         fresh.applied = mark.up_to;
         self.take_over(fresh);

@@ -11,9 +11,8 @@ use sojourn_journey::feature::Feature;
 
 /// An evicted bucket's customer, if their history has passed the retention period.
 pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a CustomerState> {
-    let ([customer], Some(retention)) = (bucket.as_slice(), context.retention) else {
-        return None;
-    };
+    let [customer] = bucket.as_slice() else { return None };
+    let retention = context.retention?;
     // `last_at` is the time of the eviction, when the customer had already been idle for at least
     // one deduplication window.
     let idle = context.env.clock.now().since(customer.last_at).0 + context.dedup_window.0;

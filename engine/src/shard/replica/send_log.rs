@@ -58,6 +58,7 @@ pub(crate) fn sends_of(
         let period = shard.remote.cap_period(&decision.workspace, &channel);
         LoggedSend { channel, at, id, period: period.map_or(0, |period| period.0) }
     };
+
     if let Cause::Link(LinkStep { step: Some(Step::Adopt(adopt)), .. }) = &decision.cause {
         // A message that was being sent during the merge counts towards the caps but is not listed
         // here. Mark the log incomplete, so that caps count from history.
@@ -68,6 +69,7 @@ pub(crate) fn sends_of(
             sends.messages.push(logged(sent.channel.clone(), sent.at, id));
         }
     }
+
     for part in &decision.parts {
         for event in &part.events {
             let EventKind::Settled { action, outcome: ActionOutcome::Done { .. }, .. } =
@@ -82,6 +84,7 @@ pub(crate) fn sends_of(
                 sends.incomplete = true;
                 continue;
             };
+
             let id = message_id(&part.journey, part.instance.as_deref(), part.run, *action);
             let name = capped_channel(compiled.as_deref(), action_sent, &record.customer);
             sends.messages.extend(name.map(|name| logged(name, decision.at.0, id)));

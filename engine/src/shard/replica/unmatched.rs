@@ -26,6 +26,7 @@ pub(super) fn note(
     let are_alike = |a: &Unmatched<'_>, b: &Unmatched<'_>| {
         a.kind == b.kind && a.waited == b.waited && a.execution.origin == b.execution.origin
     };
+
     for rows in rows.chunk_by(are_alike) {
         let first = &rows[0];
         let (id, source) = match (&first.waited, &decision.cause) {
@@ -33,6 +34,7 @@ pub(super) fn note(
             (None, Cause::Signal(signal)) => (signal.id.as_str(), signal.source.as_str()),
             (None, _) => ("", ""),
         };
+
         let head = |out: &mut Writer| {
             out.varint(1, index);
             out.varint(2, sub.into());
@@ -52,6 +54,7 @@ pub(super) fn note(
                 out.message(15, &origin);
             }
         };
+
         history.unmatched(UnmatchedRows::new((index, sub), rows, head, write_execution, tail));
     }
 }
@@ -89,6 +92,7 @@ mod tests {
             ..Default::default()
         };
         let decision = Decision::decode(&message.encode_to_vec().into()).unwrap();
+
         let key = decision.customer.clone();
         let what = EventKind::Started {
             journey: "cart".into(),
@@ -101,6 +105,7 @@ mod tests {
         let start = Event { number: 0, at: decision.at, occurred: decision.at, what };
         let mut execution = Execution::begin(&start).unwrap();
         execution.origin = Some(Box::new(Origin { key, run: 1 }));
+
         let row = || Unmatched {
             kind: "web.viewed",
             execution: Arc::new(execution.clone()),

@@ -29,6 +29,7 @@ impl HistoryCheck for Checked {
                 ));
             }
         }
+
         for ended in &customer.ended {
             let found = ended_key(&ended.ended)?;
             let key = (hash, ended.slot, ended.run);
@@ -38,6 +39,7 @@ impl HistoryCheck for Checked {
                 ));
             }
         }
+
         if let Some(evicted) = customer.away.as_ref().filter(|evicted| !evicted.is_empty()) {
             let bucket = unpack(evicted).map_err(|e| format!("customers {hash:016x}: {e}"))?;
             let stranger =

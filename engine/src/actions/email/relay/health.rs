@@ -37,6 +37,7 @@ impl Relay {
         let queue = self.limiter.state(&self.limits, now);
         let stuck = self.limiter.stuck_for();
         let health = self.health.lock();
+
         let failing =
             health.failing.as_ref().filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORTED);
         let (failing_since, error) = match failing {
@@ -50,6 +51,7 @@ impl Relay {
             ),
             None => (None, String::new()),
         };
+
         v1::RelayState {
             url: self.limits.url.clone(),
             sending: queue.running,
@@ -91,6 +93,7 @@ impl Relay {
     ) -> String {
         let text = format!("{}: {}", self.limits.url, error.text);
         let mut health = self.health.lock();
+
         let is_temporary = matches!(error.code, Some(400..500));
         let is_throttling = match error.fault {
             Fault::Throttled | Fault::RelayDown => is_temporary,
@@ -103,6 +106,7 @@ impl Relay {
         if is_throttling {
             self.limiter.slow_down();
         }
+
         let is_moving = health.last_sent.is_some_and(|at| at.elapsed() < STUCK);
         match error.fault {
             Fault::HardBounce | Fault::SoftBounce => health.bounced += 1,
@@ -115,6 +119,7 @@ impl Relay {
                 health.failing = Some((first, now, error.text.clone()));
             }
         }
+
         // Only failures that affect every message open the breaker, so a few bad messages cannot
         // hold up the rest.
         turn.ended(match error.fault {

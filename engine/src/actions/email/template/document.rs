@@ -58,8 +58,8 @@ pub(super) fn set_language(document: &mut String, language: &str, is_certain: bo
     }
     let direction = if is_right_to_left(language) { "rtl" } else { "ltr" };
     let is_replaced = |name: &str| ["lang", "xml:lang", "dir"].contains(&name);
-    let rest = root.rewrite(|attribute| is_replaced(&attribute.name).then(String::new));
-    let rest = rest.trim_end_matches('>');
+    let rewritten = root.rewrite(|attribute| is_replaced(&attribute.name).then(String::new));
+    let rest = rewritten.trim_end_matches('>');
     let range = start..start + root.source.len();
     let marked = format!("{rest} lang=\"{language}\" dir=\"{direction}\">");
     document.replace_range(range, &marked);

@@ -13,17 +13,20 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
     let mut in_fence = false;
     let mut after_item = false;
     let mut lines = text.split_inclusive('\n');
+
     while let Some(line) = lines.next() {
         let content = line.trim_start();
         if content.is_empty() {
             gap.push_str(line);
             continue;
         }
+
         in_fence ^= content.starts_with("```") || content.starts_with("~~~");
         let mut following = lines.clone().filter(|line| !line.trim().is_empty());
         let is_row = !in_fence && content.starts_with('|');
         let is_heading = is_row && following.next().is_some_and(is_rule);
         let is_item = !in_fence && is_item(content);
+
         if let Some(indentation) = table.filter(|_| is_row && !is_heading) {
             budget.write(indentation.len())?;
             closed.extend([indentation, content]);
@@ -34,6 +37,7 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
             closed.push_str(line);
             table = is_heading.then(|| &line[..line.len() - content.len()]);
         }
+
         after_item = is_item || (after_item && gap.is_empty());
         gap.clear();
     }

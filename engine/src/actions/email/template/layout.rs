@@ -51,6 +51,7 @@ impl Layout {
                 return Err(format!("a layout cannot have a `{}:` line", key.name()).into());
             }
         }
+
         let (format, body) = if sections.syntax == Syntax::Liquid {
             let header_lines = before.matches('\n').count() + 1;
             let part = |line| {
@@ -75,6 +76,7 @@ impl Layout {
             };
             (format, Body::Halves(halves))
         };
+
         Ok(Layout {
             addresses: Addresses::read(sections)?,
             colour: sections.colour()?,
@@ -143,6 +145,7 @@ impl Layout {
                 [before, after].map(|half| render(&marked, half))
             }
         };
+
         let before = before?;
         let after = after?;
         values.omitted.extend(before.warnings);
@@ -195,6 +198,7 @@ fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
         ("", "left", "6px 16px 6px 0")
     };
     let ink = colour.on_white();
+
     let row = |class: &str, style: &str, html: &str| match html.trim() {
         "" => String::new(),
         _ => format!("<tr><td class=\"{class}\" style=\"{FONT};{style}\">\n{html}</td></tr>\n"),
@@ -216,6 +220,7 @@ fn frame(header: &str, content: &str, footer: &str, style: Style) -> String {
         ),
     ]
     .concat();
+
     format!(
         "<!DOCTYPE html>
 <html><head>

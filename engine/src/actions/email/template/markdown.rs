@@ -80,6 +80,7 @@ impl Format {
         if self == Format::EarlierMarkdown {
             return Ok(parsed);
         }
+
         let mut parser = parsed.into_iter();
         let mut events = Vec::with_capacity(parser.len());
         let mut open = 0;
@@ -91,6 +92,7 @@ impl Format {
                 events.push(event);
                 continue;
             }
+
             // The event that ends this loop is the code block's end tag, which is deliberately
             // dropped too.
             while let Some(Event::Text(code)) = parser.next() {
@@ -144,6 +146,7 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
     // Collect autolinks from the source text, so that brackets which the author escaped are
     // excluded.
     let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
+
     let mut events = Vec::with_capacity(parsed.len());
     // The number of open elements that cannot contain a link.
     let mut no_links = 0_usize;
@@ -165,6 +168,7 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
             other => events.push(other),
         }
     }
+
     let mut body = String::with_capacity(marked.text.len());
     html::push_html(&mut body, events.into_iter());
     // Restore the markers in link destinations, which the HTML writer has percent-encoded.

@@ -120,8 +120,10 @@ impl Writer {
                 if self.gap.is_empty() && self.out.ends_with(')') {
                     self.gap = " ";
                 }
-                let href = tag.attribute("href").map(|h| url::normalize(&decode(h)));
-                let href = href.filter(|href| !href.is_empty() && !href.starts_with('#'));
+                let href = tag
+                    .attribute("href")
+                    .map(|h| url::normalize(&decode(h)))
+                    .filter(|href| !href.is_empty() && !href.starts_with('#'));
                 self.link = href.map(|href| (href, self.out.len()));
                 self.button = tag.attribute("class") == Some(button::CLASS);
             }

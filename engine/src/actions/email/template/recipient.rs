@@ -34,7 +34,8 @@ impl<'a> Recipient<'a> {
     #[must_use]
     pub fn staff(mut self, is_staff: bool) -> Self {
         if is_staff {
-            (self.language, self.is_staff) = (self.sender_language(), true);
+            self.language = self.sender_language();
+            self.is_staff = true;
         }
         self
     }

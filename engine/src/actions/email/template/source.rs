@@ -65,6 +65,7 @@ impl Source {
                 });
             }
         };
+
         let any = |has: fn(&template::Template) -> bool| {
             [&t.subject, &t.body]
                 .into_iter()
@@ -73,6 +74,7 @@ impl Source {
                 .any(has)
         };
         let has_button = t.body.source.contains(button::MARK);
+
         let needs = [
             (any(template::Template::needs_liquid), Feature::Liquid),
             (t.format == Format::Document && !is_only_html(&t.body.source), Feature::HtmlTemplates),
@@ -144,6 +146,7 @@ impl Source {
         };
         let mut warnings = Vec::from_iter(misplaced);
         warnings.extend(self.relay_tag());
+
         let subject = match self {
             Source::Template(t) => Some(&t.subject),
             Source::Layout(_) => None,
@@ -158,11 +161,13 @@ impl Source {
             }
         }
         warnings.extend(parts.iter().chain(subject).flat_map(unavailable_values));
+
         for part in parts {
             let marked = part.written();
             if format.shows_html_as_code(&marked.text) {
                 warnings.push("indented HTML is shown as code: remove the indentation, or start a whole document with <!DOCTYPE html>".to_owned());
             }
+
             let html = match format.markup(&marked, &marked.text, Default::default()) {
                 Ok(html) => html,
                 Err(over) => {

@@ -22,6 +22,7 @@ pub(super) fn fill_as(
     let base = Base::default();
     let library = Library::default();
     let to = Recipient::new(&customer, &execution, &base, Time(0));
+
     let Source::Template(template) = read(text)? else {
         panic!("not a template: {text}");
     };
@@ -113,6 +114,7 @@ fn a_link_is_the_same_in_markdown_html_and_text() {
             assert_eq!(href(&content).as_deref(), Some(expected), "{body}");
             assert_eq!(text(&content), format!("Go ({expected})"), "{body}");
         }
+
         let autolink = render(&format!("<{url}>"), value);
         assert_eq!(href(&autolink).as_deref(), Some(expected), "<{url}>");
         if url.starts_with("https:") {

@@ -96,10 +96,8 @@ pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
     let mut rest = messages(packed);
     let mut ids = Vec::with_capacity(1);
     while !rest.is_empty() {
-        let customer = stored::CustomerLast::decode_length_delimited(&mut rest);
-        let customer = customer.map_err(|e| Unreadable {
-            what: "the last decision of a packed customer",
-            why: e.to_string(),
+        let customer = stored::CustomerLast::decode_length_delimited(&mut rest).map_err(|e| {
+            Unreadable { what: "the last decision of a packed customer", why: e.to_string() }
         })?;
         ids.extend(customer.last.map(DecisionId::from));
     }
