@@ -63,7 +63,21 @@ impl Client {
         &self,
         actor: &str,
     ) -> Result<v1::BeginRestoredResponse, Error> {
-        let request = v1::BeginRestoredRequest { actor: actor.to_owned() };
+        let request = v1::BeginRestoredRequest { actor: actor.to_owned(), review_changes: false };
+        self.call_patiently(rpc::setup::BeginRestored, request).await
+    }
+
+    /// Like [`Client::cluster_begin_restored`], but the hooks and endpoints that changed after the
+    /// backup stay out of use until they are saved, deleted or
+    /// [accepted](Client::cluster_accept_restored).
+    ///
+    /// # Errors
+    /// [`Code::Conflict`] if the cluster was not restored.
+    pub async fn cluster_begin_restored_with_review(
+        &self,
+        actor: &str,
+    ) -> Result<v1::BeginRestoredResponse, Error> {
+        let request = v1::BeginRestoredRequest { actor: actor.to_owned(), review_changes: true };
         self.call_patiently(rpc::setup::BeginRestored, request).await
     }
 

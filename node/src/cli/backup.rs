@@ -441,9 +441,12 @@ fn restored_text(restored: &Restored, dir: &Path) -> String {
     } else {
         "\n--hold needs a higher feature level: first run `sojourn cluster upgrade --finish`, or use --pause-sending"
     };
+    let needs_review = restored.changed.iter().any(|definition| definition.waiting);
+    let review = if needs_review { " --review-changes" } else { "" };
+
     format!(
         "restored {source} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}next:\n  \
-         1. run `sojourn serve --data {}`, join the other nodes and run `sojourn cluster begin-restored --hold`\n  \
+         1. run `sojourn serve --data {}`, join the other nodes and run `sojourn cluster begin-restored --hold{review}`\n  \
          2. have senders resend everything since {at:.0}\n  \
          3. run `sojourn cluster release`{upgrade}",
         restored.cluster,

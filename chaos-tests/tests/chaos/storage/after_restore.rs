@@ -231,6 +231,7 @@ async fn pauses_and_broadcasts_are_carried_forward_but_not_from_a_rehearsal() ->
     until_notice(&new.server, "paused_after_restore", false).await
 }
 
+const LEADS_HOOK: &str = "hook put leads --type lead.created --customer email=/email";
 const LEADS: &str = r"
 journey: leads
 entry: [{ on: lead.created }]
@@ -239,17 +240,16 @@ stages:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn changed_hooks_and_endpoints_wait_for_a_decision_under_a_hold() -> Result<()> {
-    const HOOK: &str = "hook put leads --type lead.created --customer email=/email";
+async fn changed_hooks_and_endpoints_wait_for_a_decision_only_with_review_changes() -> Result<()> {
     let crm = Hook::listen(b"").await?;
     let mut lost = Server::start(setup()).await?;
     let place = location(&lost);
-    run(&lost, 0, HOOK).await?;
+    run(&lost, 0, LEADS_HOOK).await?;
     run(&lost, 0, &format!("endpoint put crm --url {}", crm.url())).await?;
     publish(&lost.client()?, LEADS).await?;
     backup(&lost, &place).await?;
 
-    run(&lost, 0, &format!("{HOOK} --signed")).await?;
+    run(&lost, 0, &format!("{LEADS_HOOK} --signed")).await?;
     run(&lost, 0, "customer downloads restrict").await?;
     run(&lost, 0, &format!("endpoint put crm --url {}new", crm.url())).await?;
     logged(&lost).await?;
@@ -266,7 +266,7 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_under_a_hold() -> Resul
     ensure!(summary["changed"] == expected, "{summary}");
 
     // The wait outlasts the release and a restart.
-    let screen = run(&new, 0, "cluster begin-restored --hold").await?;
+    let screen = run(&new, 0, "cluster begin-restored --hold --review-changes").await?;
     says(&screen, "cluster accept-restored --hook leads")?;
     run(&new, 0, "cluster release").await?;
     new.stop().await?;
@@ -291,6 +291,38 @@ async fn changed_hooks_and_endpoints_wait_for_a_decision_under_a_hold() -> Resul
     until_notice(&new, "paused_after_restore", false).await?;
     let rows = run(&new, 0, "audit list --all --operation AcceptRestored").await?;
     says(&rows, "hook default/leads")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_review_changes_outdated_definitions_are_named_and_run_as_in_the_backup()
+-> Result<()> {
+    let crm = Hook::listen(b"").await?;
+    let mut lost = Server::start(setup()).await?;
+    let place = location(&lost);
+    run(&lost, 0, LEADS_HOOK).await?;
+    run(&lost, 0, &format!("endpoint put crm --url {}", crm.url())).await?;
+    run(&lost, 0, &format!("endpoint put vendor --url {}", crm.url())).await?;
+    publish(&lost.client()?, LEADS).await?;
+    backup(&lost, &place).await?;
+
+    run(&lost, 0, &format!("{LEADS_HOOK} --signed")).await?;
+    run(&lost, 0, &format!("endpoint put crm --url {}new", crm.url())).await?;
+    run(&lost, 0, "endpoint delete vendor").await?;
+    logged(&lost).await?;
+    lost.kill()?;
+
+    let (new, _) = restored(&place, setup()).await?;
+    let screen = run(&new, 0, "cluster begin-restored --hold").await?;
+    says(&screen, "warning: without --review-changes")?;
+    says(&screen, "endpoint vendor in workspace default, deleted")?;
+
+    let hook = new.commands().json(&words("hook show leads")).await?;
+    let url = hook["address"].as_str().context("the hook's URL")?;
+    ensure!(post(url, &[], r#"{"email": "ann@example.org"}"#).await?.status == 200);
+
+    run(&new, 0, "cluster release").await?;
+    until("the webhook arrives", WHOLE, async || Ok(crm.got().pop())).await?;
+    until_notice(&new, "paused_after_restore", false).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

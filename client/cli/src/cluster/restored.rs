@@ -26,6 +26,9 @@ pub struct BeginArgs {
     /// Accept signals, but hold timers and outgoing messages until `sojourn cluster release`
     #[arg(long)]
     hold: bool,
+    /// Keep hooks and endpoints that changed after the backup out of use until you decide on each
+    #[arg(long)]
+    review_changes: bool,
 }
 
 /// `sojourn cluster release`.
@@ -67,6 +70,18 @@ async fn offer_pause(client: &Client, output: &mut Output) -> bool {
     output.confirm("Pause sending, so that you can review them first?") == Some(true)
 }
 
+/// Names the hooks and endpoints that go back into use although they changed after the backup.
+fn warn_about_outdated(restore: &v1::RestoreInfo, output: &mut Output) {
+    let outdated =
+        Vec::from_iter(restore.changed.iter().filter(|one| one.waiting).map(changed_text));
+    if !outdated.is_empty() {
+        output.talk(format_args!(
+            "warning: without --review-changes, these run as in the backup until you repeat the changes:\n  {}",
+            outdated.join("\n  ")
+        ));
+    }
+}
+
 pub(super) async fn begin(
     args: BeginArgs,
     client: &Client,
@@ -75,6 +90,11 @@ pub(super) async fn begin(
     let consent = match client.cluster_status().await {
         Ok(status) => {
             let restore = status.restored.filter(|restore| restore.suspended);
+            if let Some(restore) = &restore
+                && !args.review_changes
+            {
+                warn_about_outdated(restore, output);
+            }
             restore.map(|restore| restored_consent(&restore, status.at))
         }
         Err(error) if error.is_retryable() => return Err(error.into()),
@@ -104,7 +124,11 @@ pub(super) async fn begin(
         let reason = "The cluster was restored from a backup";
         sending::pause(client, SendingScope::Cluster, reason, args.by.name()).await?;
     }
-    let answer = client.cluster_begin_restored(args.by.name()).await?;
+    let answer = if args.review_changes {
+        client.cluster_begin_restored_with_review(args.by.name()).await?
+    } else {
+        client.cluster_begin_restored(args.by.name()).await?
+    };
     if output.json() {
         output.value(&serde_json::json!({
             "begun": answer.begun, "repeated": answer.repeated, "consent_warning": consent.and_then(Result::err),

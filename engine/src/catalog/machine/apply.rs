@@ -9,7 +9,6 @@ use crate::catalog::undecided::{ENDPOINT, HOOK, is_about, is_same};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, catalog_change::Change};
-use sojourn_proto::v1::ChangeSinceBackup;
 use std::sync::Arc;
 
 /// Whether decisions depend on a change, so that it advances the catalog's position.
@@ -172,11 +171,6 @@ impl CatalogState {
             restored.suspended = false;
         }
         self.repeats = Vec::new();
-        // Without a hold, the operator has chosen to run as in the backup. That is no reason to
-        // send data to an endpoint that was deleted.
-        if !self.sending.holds_timers() {
-            self.cluster.decide(index, |entry| entry.change() != ChangeSinceBackup::Deleted);
-        }
         // A restore can raise the feature level without going through `raise_level`, so check for
         // `Feature::Corrections` here too.
         self.adopt_corrections(index, at);

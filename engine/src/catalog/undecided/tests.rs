@@ -48,12 +48,7 @@ fn waiting_after(changes: Vec<Change>) -> Vec<String> {
 }
 
 #[test]
-fn without_a_hold_only_a_deleted_endpoint_keeps_waiting() {
-    assert_eq!(waiting_after(vec![Change::BeginRestored(true)]), ["vendor"]);
-}
-
-#[test]
-fn neither_a_release_nor_a_new_url_is_a_decision() {
+fn definitions_keep_waiting_after_a_start_a_release_and_a_new_url() {
     let changes = vec![hold(true), Change::BeginRestored(true), hold(false), save_hook(1)];
     assert_eq!(waiting_after(changes), ["pay", "crm", "vendor"]);
 }

@@ -50,6 +50,7 @@ impl SetupService {
             return Ok(v1::BeginRestoredResponse::default());
         }
         self.api.require(Feature::Backups)?;
+
         // Resend these in order, before any client's signals. If this call is retried, they are
         // deduplicated.
         let view = self.api.catalog.newest();
@@ -66,10 +67,24 @@ impl SetupService {
                 Err(_) => after_merges.push(repeat),
             }
         }
-        let begun =
-            self.api.catalog.change(actor, call.left(), |_| Ok(Some(Change::BeginRestored(true))));
-        begun.await.map_err(errors::not_changed)?;
+
+        let definitions = Vec::from_iter(state.cluster.undecided().cloned());
+        if !request.review_changes && !definitions.is_empty() {
+            let all = v1::AcceptRestoredRequest { actor: actor.to_owned(), definitions };
+            self.accept_restored(call, &all).await?;
+            tracing::warn!(
+                "hooks or endpoints that changed after the backup run as in the backup; \
+                 `sojourn cluster restored` names them"
+            );
+        }
+
+        self.api
+            .catalog
+            .change(actor, call.left(), |_| Ok(Some(Change::BeginRestored(true))))
+            .await
+            .map_err(errors::not_changed)?;
         tracing::info!(actor, "activated the restored cluster");
+
         for repeat in after_merges {
             self.repeat(repeat).await?;
         }
