@@ -112,6 +112,8 @@ pub(crate) struct GroupSettings {
     pub rank: usize,
     /// Nothing was stored for the group when it was opened.
     pub is_new: bool,
+    /// See [`crate::HostConfig::is_log_truncated`].
+    pub is_log_truncated: bool,
     /// The nodes with which the replica compares its log before it takes part in elections.
     pub peers: BTreeSet<NodeId>,
 }
@@ -189,7 +191,7 @@ impl Group {
         contact: SharedContact,
     ) -> Group {
         let is_listening = AtomicBool::new(!settings.is_new);
-        let recovery = recovery::Recovery::new(settings.node, &settings.peers, log.latest_vote());
+        let recovery = recovery::Recovery::new(&settings, log.latest_vote());
         let inner = Arc::new(GroupInner {
             id,
             raft,
@@ -218,6 +220,7 @@ impl Group {
             recovery,
         });
         inner.campaign_if_whole();
+
         let watched = inner.clone();
         tokio::spawn(async move {
             tokio::select! {
@@ -298,6 +301,7 @@ impl Group {
         if body.len() > limit {
             return Err(ProposeError::TooLarge { bytes: body.len(), limit });
         }
+
         // From here on, any error leaves the outcome unknown. Even openraft's "forward to leader"
         // can be returned for an entry that another leader later commits.
         let unknown = |why: String| ProposeError::Unknown { why };
@@ -462,6 +466,7 @@ impl GroupInner {
         if self.log.purged().is_some_and(|purged| purged.index >= upto) || (upto == 0 && keep > 0) {
             return;
         }
+
         // openraft only purges entries that are covered by a snapshot it has registered.
         let known = async {
             let mut metrics = self.raft.metrics();
@@ -477,6 +482,7 @@ impl GroupInner {
             }
             self.raft.trigger().purge_log(upto).await.map_err(|e| e.to_string())
         };
+
         match tokio::time::timeout(SETTLE_WITHIN, known).await {
             Ok(Ok(())) => {}
             // The log will be purged after the group is reopened.

@@ -47,6 +47,9 @@ pub struct HostConfig {
     /// The other nodes that this one has met before. Each replica compares its log with theirs when
     /// it opens, because a damaged log may no longer list them as members.
     pub known_nodes: BTreeSet<NodeId>,
+    /// A repair has cut the log short, so a peer that is down may hold the only copy of an entry.
+    /// Replicas then wait for it without a time limit.
+    pub is_log_truncated: bool,
     /// The log growth that triggers a group's checkpoint. At twice this amount, the group stops
     /// applying entries.
     pub checkpoint_log_bytes: u64,
@@ -83,6 +86,7 @@ impl Default for HostConfig {
             dir: PathBuf::from("data"),
             node: 1,
             known_nodes: BTreeSet::new(),
+            is_log_truncated: false,
             checkpoint_log_bytes: 64 << 20,
             checkpoint_waiting_bytes: 32 << 20,
             checkpoint_every: Duration::from_secs(60),
@@ -270,8 +274,9 @@ impl Host {
         transport: Arc<dyn Transport>,
     ) -> Result<Host, OpenError> {
         cfg.check()?;
+
         let dir = cfg.dir.clone();
-        let opened = tokio::task::spawn_blocking(move || {
+        let opening = tokio::task::spawn_blocking(move || {
             std::fs::create_dir_all(&cfg.dir)
                 .map_err(|e| OpenError::io("creating the data directory", &cfg.dir, e))?;
             let (log, torn) = match log {
@@ -285,9 +290,9 @@ impl Host {
                 OpenReport { torn, set_aside },
             ))
         });
-        let opened =
-            opened.await.map_err(|e| OpenError::io("opening the data directory", dir, e))?;
-        let (cfg, env, report) = opened?;
+        let (cfg, env, report) =
+            opening.await.map_err(|e| OpenError::io("opening the data directory", dir, e))??;
+
         let mut host = Host::open_with_among(cfg, env, transport).await?;
         host.report = report;
         Ok(host)
@@ -306,11 +311,13 @@ impl Host {
     ) -> Result<Host, OpenError> {
         cfg.check()?;
         cfg.check_with(&*transport)?;
+
         let stats = Arc::new(LogStats::default());
         let failed = watch::Sender::new(None);
         let (writer, guard) =
             LogWriter::start(env.log.clone(), &env.executor, stats.clone(), failed.clone())
                 .map_err(|e| OpenError::io("starting the log writer", env.log.place(), e))?;
+
         let (requests, requested) = mpsc::unbounded_channel();
         let purge = Arc::new(PurgeSignal::default());
         let shared = Arc::new(HostShared {
@@ -330,6 +337,7 @@ impl Host {
             freeing: tokio::sync::Mutex::default(),
             transport,
         });
+
         let serving: Weak<dyn Serve> = Arc::<HostShared>::downgrade(&shared);
         shared.transport.serve(serving);
         tokio::spawn(upkeep::make_checkpoints(Arc::downgrade(&shared), requested));
@@ -349,6 +357,11 @@ impl Host {
         if !self.shared.cfg.known_nodes.is_empty() {
             *self.shared.known_nodes.lock() = nodes;
         }
+    }
+
+    /// Whether every open replica has compared its log with its peers' and caught up.
+    pub fn are_logs_confirmed(&self) -> bool {
+        self.shared.groups.lock().values().all(Group::is_log_confirmed)
     }
 
     /// The group, if it is open.
@@ -439,6 +452,7 @@ impl HostShared {
     fn look(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
         let mut sum = 0;
+
         // Stagger periodic checkpoints across their interval. Running them all at once would delay
         // signals for seconds.
         let looks = self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
@@ -450,6 +464,7 @@ impl HostShared {
             if largest.is_none_or(|(most, _)| bytes > most) {
                 largest = Some((bytes, group));
             }
+
             let every = self.cfg.checkpoint_every.saturating_mul(if turns > 0 { 1 } else { 2 });
             if group.replica().is_due(every) {
                 turns = turns.saturating_sub(1);
@@ -457,6 +472,7 @@ impl HostShared {
             }
             group.campaign_if_whole();
         }
+
         if let Some((_, group)) = largest
             && sum > self.cfg.replay_bytes
         {

@@ -127,8 +127,8 @@ pub struct DemoArgs {
 
 /// Check a stopped node's data directory for damage; changes nothing without --apply
 ///
-/// A node with peers is rebuilt from them, provided that they hold a healthy copy. On a single
-/// node, the log is truncated at the first damaged record and damaged checkpoints are moved aside.
+/// If the node's peers hold a healthy copy, it is rebuilt from them. Otherwise, the log is
+/// truncated at the first damaged record and damaged checkpoints are moved aside.
 #[derive(Debug, clap::Args)]
 pub struct RepairArgs {
     /// Configuration file
@@ -143,7 +143,7 @@ pub struct RepairArgs {
     /// Peer addresses of other nodes, in addition to those that the directory remembers
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     join: Vec<String>,
-    /// Repair the directory as if it had no peers, for example before restoring from it
+    /// Repair the directory as if it had no peers, and accept the loss of what is truncated
     #[arg(long, conflicts_with = "join")]
     truncate: bool,
 }

@@ -17,7 +17,7 @@ pub(super) use inquiry::Inquiry;
 
 use super::contact::RollCallReply;
 use super::election::HEARTBEAT_MS;
-use super::{Group, GroupInner};
+use super::{Group, GroupInner, GroupSettings};
 use crate::id::{NodeId, Position};
 use crate::runtime::together;
 use crate::types::{LogId, TypeConfig, Vote};
@@ -60,13 +60,18 @@ pub(super) struct Recovery {
 }
 
 impl Recovery {
-    pub(super) fn new(node: NodeId, peers: &BTreeSet<NodeId>, stored_vote: Vote) -> Recovery {
-        let inquiry = (!peers.is_empty()).then(|| Inquiry::new(node, peers));
+    pub(super) fn new(settings: &GroupSettings, stored_vote: Vote) -> Recovery {
+        let mut inquiry = Inquiry::new(settings.node, &settings.peers);
+        if settings.is_log_truncated {
+            inquiry.wait_without_limit();
+        }
+
+        let inquiry = (!settings.peers.is_empty()).then_some(inquiry);
         Recovery {
             is_confirmed: watch::Sender::new(inquiry.is_none()),
             inquiry: Mutex::new(inquiry),
             stored_vote,
-            has_lost_entries: AtomicBool::new(false),
+            has_lost_entries: AtomicBool::new(settings.is_log_truncated && !settings.is_new),
         }
     }
 
@@ -105,6 +110,10 @@ impl Group {
         } else {
             LogTrust::Unconfirmed
         }
+    }
+
+    pub(crate) fn is_log_confirmed(&self) -> bool {
+        self.inner.recovery.is_confirmed()
     }
 
     /// The voters according to this replica, once it has confirmed its log. Empty if it closes

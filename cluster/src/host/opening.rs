@@ -105,31 +105,12 @@ impl Host {
         if shared.env.log.meta(id, MetaKey::Forgetting).is_some() {
             return Err(OpenError::HalfForgotten { group: id });
         }
+
         let machine_error = |why: String| OpenError::Machine { group: id, why };
         let asked = Arc::new(AtomicBool::new(false));
-        let ask = {
-            let asked = asked.clone();
-            let requests = shared.requests.clone();
-            Box::new(move || {
-                if !asked.swap(true, Ordering::AcqRel) {
-                    // Sending fails only if the host has been dropped, in which case no checkpoint
-                    // is needed.
-                    drop(requests.send(CheckpointRequest::Due(id)));
-                }
-            })
-        };
-        let give_up = {
-            let writer = shared.writer.clone();
-            Box::new(move |what: &str| writer.give_up(what))
-        };
-        let bounds = CheckpointLimits {
-            log_bytes: cfg.checkpoint_log_bytes,
-            waiting_bytes: cfg.checkpoint_waiting_bytes,
-        };
         let executor = shared.env.executor.clone();
-        let store = shared.env.checkpoints.clone();
-        let replica =
-            Arc::new(Replica::new(id, machine, store, executor.clone(), bounds, ask, give_up));
+        let replica = Arc::new(self.new_replica(id, machine, asked.clone()));
+
         let writer = shared.writer.clone();
         let cache_bytes = cfg.log_cache_bytes;
         let loaded = {
@@ -142,6 +123,7 @@ impl Host {
         };
         let (log, opened) = loaded.await.map_err(machine_error)??;
         log.follow(replica.applied().subscribe(), replica.ending());
+
         let new = log.is_new();
         let sm = StateMachine { replica: replica.clone() };
         let replay_error = |why: String| match replica.broken_reason() {
@@ -188,6 +170,7 @@ impl Host {
             keep_log_bytes_alone: cfg.keep_log_bytes_alone,
             rank,
             is_new: new,
+            is_log_truncated: cfg.is_log_truncated,
             peers,
         };
         let group = Group::start(
@@ -203,6 +186,7 @@ impl Host {
             shared.transport.clone(),
             contact,
         );
+
         if let Some(founders) = founders {
             // An empty log may be a damaged one, so the peers must first confirm that the group is
             // new.
@@ -213,6 +197,34 @@ impl Host {
             });
         }
         Ok(group)
+    }
+
+    /// Creates an empty replica, which sets `asked` when it requests a checkpoint from the host.
+    fn new_replica(
+        &self,
+        id: GroupId,
+        machine: Arc<dyn Machine>,
+        asked: Arc<AtomicBool>,
+    ) -> Replica {
+        let shared = &self.shared;
+        let requests = shared.requests.clone();
+        let ask = Box::new(move || {
+            if !asked.swap(true, Ordering::AcqRel) {
+                // Sending fails only if the host has been dropped, in which case no checkpoint
+                // is needed.
+                drop(requests.send(CheckpointRequest::Due(id)));
+            }
+        });
+
+        let writer = shared.writer.clone();
+        let give_up = Box::new(move |what: &str| writer.give_up(what));
+
+        let bounds = CheckpointLimits {
+            log_bytes: shared.cfg.checkpoint_log_bytes,
+            waiting_bytes: shared.cfg.checkpoint_waiting_bytes,
+        };
+        let store = shared.env.checkpoints.clone();
+        Replica::new(id, machine, store, shared.env.executor.clone(), bounds, ask, give_up)
     }
 }
 

@@ -5,6 +5,7 @@ pub mod damage;
 mod level;
 pub mod permissions;
 pub mod removed;
+pub mod truncation;
 
 use level::FORMAT;
 pub use level::FolderLevel;

@@ -35,6 +35,7 @@ pub fn register(registry: &mut Registry<'_>) {
     let rebalance = move |node| auto_rebalance::run(node, cluster.clone());
     let watch_disk = move |node| disk::watch(node, disk_full.clone());
     let set_aside = (registry.config.data.dir.clone(), api.disk_full.clone());
+    let own_log = (registry.config.data.dir.clone(), node.host.clone());
     let jobs = [
         Job::restartable("own_status", node, ClusterContext::tell_own_changes),
         Job::restartable("feature_level", node, level::follow),
@@ -47,6 +48,7 @@ pub fn register(registry: &mut Registry<'_>) {
         Job::restartable("signal_types", node, signal_types::sync::run),
         Job::restartable("disk_space", node, watch_disk),
         Job::restartable("removed_data", &set_aside, crate::folder::removed::expire),
+        Job::restartable("truncated_log", &own_log, crate::folder::truncation::unmark_when_rebuilt),
         Job::restartable("history_check", node, history_check::run),
         Job::restartable("health_log", node, health::log_changes),
         Job::restartable("audit_rows", &api, audit::run),

@@ -1,8 +1,9 @@
 //! `repair`: finds damage in a stopped node's data directory, reports what a repair would do, and
 //! performs it.
 //!
-//! A node with peers has its data set aside and rebuilt from theirs, which loses nothing. A single
-//! node can only cut its log short, and cannot tell which customers the lost entries concerned.
+//! A node with healthy peers has its data set aside and rebuilt from theirs. Any other node can
+//! only cut its log short. It gets the entries back when its peers return, whereas a single node
+//! loses them, and cannot tell which customers they concerned.
 
 mod findings;
 mod peers;
@@ -14,8 +15,8 @@ use super::{RepairArgs, ServerExit, load};
 use findings::Findings;
 use sojourn_cluster::{OpenError, repair};
 use sojourn_node_runtime::config::{Config, Flags};
-use sojourn_node_runtime::folder::damage::Note;
-use sojourn_node_runtime::folder::{Folder, removed};
+use sojourn_node_runtime::folder::damage::{self, Note};
+use sojourn_node_runtime::folder::{Folder, removed, truncation};
 use sojourn_node_runtime::identity::peers_file;
 use sojourn_node_runtime::node_error::NodeError;
 use std::borrow::Cow;
@@ -70,7 +71,7 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     let (folder, mut findings) = findings::inspect(dir, &peers_file, note, has_peers)?;
     if has_peers && findings.needs_peers() {
         let copies = peers::check_copies(config, &addresses, &findings).await?;
-        findings.mendable = copies.healthy;
+        findings.mendable = copies.healthy || findings.is_mended_by_truncation();
         findings.peers = Some(copies);
     }
     if !args.apply || findings.whole || !findings.mendable {
@@ -78,7 +79,10 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
     }
 
     findings.applied = match &findings.peers {
-        Some(copies) => vec![set_everything_aside(dir, folder, &copies.answered)?],
+        Some(copies) if copies.healthy => {
+            vec![set_everything_aside(dir, folder, &copies.answered)?]
+        }
+        Some(_) => truncate_until_peers_return(dir, &findings)?,
         None => repair_alone(dir, &findings)?,
     };
     Ok(findings)
@@ -86,7 +90,7 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
 
 fn exit_of(findings: &Findings) -> ServerExit {
     let is_applied = !findings.applied.is_empty();
-    let is_replaced = is_applied && findings.peers.is_some();
+    let is_replaced = is_applied && findings.healthy_peers().is_some();
     if !findings.whole && !is_applied {
         ServerExit::Data
     } else if findings.is_partly_unchecked() && !is_replaced {
@@ -113,6 +117,16 @@ fn set_everything_aside(
         "the data was set aside in {}, where it is kept for a day after the next start",
         dir.join(removed::SET_ASIDE).display()
     ))
+}
+
+/// Repairs the directory in place, and makes the node wait for the peers that hold what it has
+/// lost.
+fn truncate_until_peers_return(dir: &Path, findings: &Findings) -> Result<Vec<String>, NodeError> {
+    // The marker comes first, so that an interrupted repair cannot leave a short log without it.
+    truncation::mark(dir).map_err(|error| io_error("marking the log as truncated", dir, &error))?;
+    let done = repair_alone(dir, findings)?;
+    damage::clear(dir).map_err(|error| io_error("deleting the note of damage", dir, &error))?;
+    Ok(done)
 }
 
 /// Truncates the log and sets the checkpoints aside, as far as they are damaged.

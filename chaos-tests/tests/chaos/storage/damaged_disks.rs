@@ -15,6 +15,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::path::PathBuf;
 use std::process::Output;
+use std::time::Duration;
 use tokio::process::Command;
 
 const LOAD: &str = "damage";
@@ -229,10 +230,48 @@ async fn a_first_node_whose_log_predates_its_peers_does_not_lead_alone() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn repair_changes_nothing_while_the_peers_have_no_majority() -> Result<()> {
+async fn a_node_repaired_in_a_stopped_cluster_waits_for_the_peer_that_has_its_entries() -> Result<()>
+{
     let mut trial = Trial::start(Setup::default()).await?;
+    trial.cluster.kill(0)?;
+    more(&trial.load, 20).await?;
     trial.cluster.kill(1)?;
     trial.kill_and_damage(2, FileKind::Log, Damage::Flip)?;
+    ensure!(trial.start_or_get_advice(2).await?.is_some());
+
+    let repaired = trial.repair(2, &["--apply"]).await?;
+    ensure!(repaired.status.success(), "{repaired:?}");
+    says(&String::from_utf8(repaired.stdout)?, "no healthy copy")?;
+    let checked = trial.repair(2, &[]).await?;
+    ensure!(checked.status.success(), "{checked:?}");
+
+    // These two form a majority that lacks 20 signals. After an ordinary restart, they would
+    // continue without the third node in five seconds.
+    trial.cluster.begin_again(0)?;
+    trial.cluster.begin_again(2)?;
+    tokio::time::sleep(Duration::from_secs(12)).await;
+
+    trial.cluster.begin_again(1)?;
+    for place in 0..3 {
+        trial.cluster.there(place).await?;
+    }
+    trial.cluster.whole(3).await?;
+    more(&trial.load, 10).await?;
+    trial.cluster.verify().await?;
+
+    let marker = trial.cluster.node(2).data().join("log-truncated");
+    until("the node trusts its log again", WHOLE, async || Ok((!marker.exists()).then_some(())))
+        .await?;
+    trial.check_nothing_is_lost().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn repair_of_a_deleted_log_changes_nothing_while_the_peers_have_no_majority() -> Result<()> {
+    let mut trial = Trial::start(Setup::default()).await?;
+    trial.cluster.kill(1)?;
+    trial.cluster.kill(2)?;
+    std::fs::remove_dir_all(trial.cluster.node(2).data().join("log"))?;
     let data = trial.cluster.node(2).data();
     let before = trial.older_copy(2);
     std::fs::remove_file(data.join("admin.sock"))?;

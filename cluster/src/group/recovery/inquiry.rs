@@ -3,7 +3,7 @@
 //! A committed entry that the replica has lost is still on another node, and so is any vote that
 //! has elected a leader. A replica that has caught up with every peer therefore lacks nothing that
 //! matters. A peer that is down cannot be asked, and must not block the group, so it is waited for
-//! only for a while.
+//! only for a while, unless the replica knows that its log was truncated.
 
 use crate::fitness::is_majority;
 use crate::group::contact::RollCallReply;
@@ -54,6 +54,7 @@ pub(in crate::group) struct Inquiry {
     /// This node, and the peers that have answered it or have called it.
     reachable: BTreeSet<NodeId>,
     highest_vote: Vote,
+    has_time_limit: bool,
 }
 
 impl Inquiry {
@@ -62,7 +63,13 @@ impl Inquiry {
             witnesses: peers.iter().map(|peer| (*peer, Witness::default())).collect(),
             reachable: BTreeSet::from([own_node]),
             highest_vote: Vote::default(),
+            has_time_limit: true,
         }
+    }
+
+    /// Gives up on a peer only once a leader has shown that the peer can add nothing.
+    pub(super) fn wait_without_limit(&mut self) {
+        self.has_time_limit = false;
     }
 
     pub(super) fn note_contact(&mut self, peer: NodeId) {
@@ -111,7 +118,7 @@ impl Inquiry {
                 witness.waited = PEER_PATIENCE;
             } else if worth_waiting_for.contains(peer) {
                 witness.waited = Duration::ZERO;
-            } else if is_blocking {
+            } else if is_blocking && self.has_time_limit {
                 witness.waited = witness.waited.saturating_add(took);
             }
         }

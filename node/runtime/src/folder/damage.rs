@@ -40,7 +40,7 @@ impl Note {
 }
 
 /// Deletes the note, if there is one.
-pub(crate) fn clear(dir: &Path) -> io::Result<()> {
+pub fn clear(dir: &Path) -> io::Result<()> {
     match fs::remove_file(dir.join(NOTE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,

@@ -38,6 +38,7 @@ const OWN: &[&str] = &[
     "level",
     "log",
     "log-begun",
+    super::truncation::MARKER,
     "node-id",
     "peers",
     "rules",

@@ -5,7 +5,7 @@ use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, Seeds};
 use crate::config::Config;
 use crate::context::ApiContext;
-use crate::folder::{Folder, Found, damage};
+use crate::folder::{Folder, Found, damage, truncation};
 use crate::forward::connections::Connections;
 use crate::forward::late_routes::LateRoutes;
 use crate::forward::own_signals::OwnSignals;
@@ -111,23 +111,27 @@ async fn run_phases(
     // reqwest's TLS needs a provider. A second start in the same process finds it installed.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
+
     if rules::is_known_guarded(config) {
         rules::check(config, true).map_err(NodeError::Usage)?;
     }
     if let Some(warning) = rules::check_console_url(config).map_err(NodeError::Usage)? {
         tracing::warn!("{warning}");
     }
+
     let security = Arc::new(Listeners::load(config)?);
     let found = Folder::open(&config.data.dir)?;
     if let Some(warning) = crate::folder::permissions::warning(&config.data.dir) {
         tracing::warn!("{warning}");
     }
+
     crate::connections::raise_open_file_limit();
     let ports = Ports::bind(config, &security).await?;
     let admin_socket = AdminSocket::bind(&config.data.dir);
     let seeds = bootstrap::seeds(config)?;
     let me = NodeInfo::of(config, &ports)?;
     let Ports { grpc, http, public, peer } = ports;
+
     let http_address = http.address();
     let pages = LatePages::default();
     let public_address = public.as_ref().map(Port::address);
@@ -138,6 +142,7 @@ async fn run_phases(
     if let Some(public) = public {
         listeners.spawn(serve_http(public, public_pages.routes(), unlisten.clone()));
     }
+
     pages.set_waiting(matches!(found, Found::New(_)));
     let (folder, joined) = match found {
         Found::Node(folder) => (folder, None),
@@ -163,13 +168,16 @@ async fn run_phases(
     for warning in rules::check(config, catalog.access().guarded).map_err(NodeError::Usage)? {
         tracing::warn!("{warning}");
     }
+
     let context = (catalog.clone(), config.data.dir.clone());
     let follow = |(catalog, dir)| rules::follow(catalog, dir);
     startup.jobs.spawn(Job::restartable("guarded_marker", &context, follow));
+
     let (replicas, intake) =
         startup.open_replicas(&storage, search, catalog, features.authority).await?;
     let compare = timekeeper.run(replicas.membership.clone());
     startup.jobs.spawn(Job::essential("clock_comparison", compare));
+
     let closing = CancellationToken::new();
     let own_address = admin_socket
         .as_ref()
@@ -179,6 +187,7 @@ async fn run_phases(
     let api = registry.api.clone();
     crate::register::register(&mut registry);
     (features.register)(&mut registry);
+
     // Other nodes send requests and forward calls before this one is ready, so serve them before
     // waiting for anything.
     storage.peer_services.set(registry.all_peer_services());
@@ -193,6 +202,7 @@ async fn run_phases(
     public_pages.set(http::public_routes(&registry, own_pages.clone()));
     pages.set(http::routes(&registry, own_pages.clone()));
     listeners.spawn(grpc::listen(&registry, grpc_ports, own_pages, unlisten.clone()));
+
     Ok(Node {
         grpc: grpc.address(),
         http: http_address,
@@ -240,6 +250,7 @@ impl<'a> Startup<'a> {
         let folder = &self.folder;
         let me = &self.me;
         let ran_without_peers_file = folder.ran_without_peers_file();
+
         let host_config = HostConfig {
             checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
             checkpoint_log_bytes: config.checkpoint.log_bytes,
@@ -251,11 +262,19 @@ impl<'a> Startup<'a> {
                 .iter()
                 .map(|known| known.node)
                 .collect(),
+            is_log_truncated: truncation::is_marked(&folder.dir),
             ..HostConfig::default()
         };
+        if host_config.is_log_truncated {
+            tracing::warn!(
+                "`sojourn repair` has truncated the log; start the other nodes, because this one waits for their entries"
+            );
+        }
+
         let on_disk = env.is_none().then(|| host_config.clone());
         let (history, log) = open_history_and_log(folder, on_disk).await?;
         history.keep_audit_for(config.audit.keep_days);
+
         let (introductions, transport) =
             crate::identity::env::open(folder, &me.peer, bootstrap::peer_config(config), peer)?;
         let peer_services = LateRoutes::default();
@@ -264,6 +283,7 @@ impl<'a> Startup<'a> {
         for member in joined.into_iter().flat_map(|j| &j.members) {
             transport.set_address(member.node, Some(member.peer.clone()));
         }
+
         let log = log.map_err(NodeError::Open)?;
         let env = env.map(|make| make(&host_config)).transpose();
         let host = match env.map_err(NodeError::Open)? {
@@ -271,6 +291,7 @@ impl<'a> Startup<'a> {
             None => Host::open_with_log(host_config, log, transport.clone()).await,
         };
         let host = Arc::new(host.map_err(NodeError::Open)?);
+
         for torn in &host.report().torn {
             tracing::warn!(
                 ?torn,
@@ -283,6 +304,7 @@ impl<'a> Startup<'a> {
                 "the checkpoints were damaged and have been set aside; rebuilding them from the history and log"
             );
         }
+
         Ok(Storage {
             history,
             host,
@@ -303,6 +325,7 @@ impl<'a> Startup<'a> {
         let folder = &self.folder;
         let me = &self.me;
         let Storage { history, host, introductions, .. } = storage;
+
         let search = Arc::new(Search {
             introductions: introductions.clone(),
             seeds: config.cluster.join.clone(),
@@ -311,12 +334,14 @@ impl<'a> Startup<'a> {
         });
         search.first().await;
         self.jobs.spawn(Job::essential("node_identity", search.clone().run()));
+
         let catalog = bootstrap::open_catalog(host, folder, config, history.clone(), me, joined);
         let catalog = tokio::select! {
             biased;
             refusal = introductions.refused() => return Err(refusal),
             catalog = catalog => catalog?,
         };
+
         folder.note_log()?;
         let keys = config.secrets.key_source(&folder.dir, config.is_trial);
         catalog.use_secret_keys(keys.map_err(|error| folder.not_written(&error))?);
@@ -325,6 +350,7 @@ impl<'a> Startup<'a> {
         if storage.ran_without_peers_file && catalog.state().cluster.restored.is_none() {
             folder.level.note_predates_levels().map_err(|error| folder.not_written(&error))?;
         }
+
         search.know(catalog.clone()).await?;
         crate::access::first_start::apply(&catalog, config, folder.node).await?;
         Ok((search, catalog))
@@ -343,6 +369,7 @@ impl<'a> Startup<'a> {
         let folder = &self.folder;
         let me = &self.me;
         let Storage { history, host, transport, .. } = storage;
+
         let retention = config.retention.ended().map_err(NodeError::Usage)?;
         let shards = Arc::new(Shards::new(
             bootstrap::shards_of(&catalog, folder, config)?,
@@ -350,6 +377,7 @@ impl<'a> Startup<'a> {
         ));
         self.jobs.spawn(Job::restartable("catalog_views", &catalog, Catalog::follow));
         let topology = Arc::new(Topology::new(folder.node, shards.clone(), catalog.cluster()));
+
         let supervisor = Supervisor::start().await.map_err(|e| NodeError::other(&e))?;
         let (gone_tx, gone) = mpsc::unbounded_channel();
         let endpoints =
@@ -360,11 +388,14 @@ impl<'a> Startup<'a> {
             bytes: config.limits.dedup_bytes,
             ended: retention,
         };
+
         let may_own = self.time_confirmed.clone();
         catalog.require_confirmed_time(may_own.clone());
+
         let disk = Disk::of(folder.dir.clone(), config.limits.disk_free_min);
         let disk_full = Arc::new(AtomicBool::new(disk.is_short()));
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
+
         let link_url = config.has_email_links().then(|| me.public_url(config));
         let router = SignalRouter::new(&queue, catalog.clone());
         let relay = config.email.relay(link_url.as_deref()).map_err(NodeError::Other)?;
@@ -380,6 +411,7 @@ impl<'a> Startup<'a> {
             turns: sojourn_engine::actions::scheduler::turns::of_machine(),
             offered: watch::channel(0).0,
         });
+
         let replicas = Arc::new(ReplicaManager {
             me: folder.node,
             host: host.clone(),
@@ -401,6 +433,7 @@ impl<'a> Startup<'a> {
             failures: Arc::default(),
         });
         replicas.open_all().await?;
+
         let membership = Arc::new(ClusterContext {
             me: folder.node,
             cluster: folder.cluster.clone(),
@@ -441,11 +474,13 @@ impl<'a> Startup<'a> {
         let Intake { queue, handed, router, disk_full, gone } = intake;
         let topology = &membership.topology;
         let metrics = Metrics::new().map_err(|e| NodeError::other(&e))?;
+
         let connections =
             Arc::new(Connections::new(topology.clone(), membership.transport.clone()));
         let forwarder =
             Forwarder::new(queue.clone(), handed, topology.clone(), connections.clone());
         self.jobs.spawn(forwarder.into_job(self.stop.clone()));
+
         let api = Arc::new(ApiContext {
             shards: membership.shards.clone(),
             topology: topology.clone(),

@@ -82,6 +82,18 @@ impl Findings {
         self.checkpoints.unchecked.is_some() || self.history.unchecked.is_some()
     }
 
+    /// The peers, if they are needed and can replace this node's data now.
+    pub(super) fn healthy_peers(&self) -> Option<&PeerCopies> {
+        self.peers.as_ref().filter(|copies| copies.healthy)
+    }
+
+    /// Whether the log is damaged, and the node could start once it has been truncated.
+    pub(super) fn is_mended_by_truncation(&self) -> bool {
+        self.log.damage.as_ref().is_some_and(|damage| damage.can_be_cut)
+            && self.history.damage.is_none()
+            && self.identity_damage.is_none()
+    }
+
     /// Whether anything is damaged that the node cannot rebuild by itself without a loss.
     pub(super) fn needs_peers(&self) -> bool {
         self.log.damage.is_some()

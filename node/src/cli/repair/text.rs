@@ -26,7 +26,8 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
     write_history(&findings.history, is_alone, out)?;
 
     match &findings.peers {
-        Some(copies) => write_rebuild(findings, copies, apply_command, out),
+        Some(copies) if copies.healthy => write_rebuild(findings, apply_command, out),
+        Some(copies) => write_without_healthy_peers(findings, copies, apply_command, out),
         None => write_local_repair(findings, apply_command, out),
     }
 }
@@ -118,26 +119,47 @@ fn write_history(history: &History, is_alone: bool, out: &mut String) -> Result 
     Ok(())
 }
 
-fn write_rebuild(
+fn write_without_healthy_peers(
     findings: &Findings,
     copies: &PeerCopies,
     apply_command: &str,
     out: &mut String,
 ) -> Result {
-    if !copies.healthy {
-        writeln!(out, "peers: no healthy copy was found")?;
-        for problem in &copies.problems {
-            writeln!(out, "  {problem}")?;
-        }
-        return writeln!(
-            out,
-            "nothing was changed; start the other nodes and try again, so that this one can rejoin them\n\
-             if they use TLS, add --config; if their addresses have changed, add --join\n\
-             if they are lost, or too few for a majority as in a cluster of two, create a new cluster with `sojourn restore`, from the surviving directories or a backup; \
-             `repair --truncate` first cuts a damaged log short, so that this directory can be one of them"
-        );
+    writeln!(out, "peers: no healthy copy was found")?;
+    for problem in &copies.problems {
+        writeln!(out, "  {problem}")?;
+    }
+    for done in &findings.applied {
+        writeln!(out, "{done}")?;
     }
 
+    if !findings.applied.is_empty() {
+        writeln!(
+            out,
+            "start this node and the others: it waits for them, and gets the removed entries back"
+        )?;
+    } else if findings.mendable {
+        writeln!(
+            out,
+            "nothing was changed; to set the damaged part of the log aside and get it back when \
+             the other nodes are running, run: {apply_command}"
+        )?;
+    } else {
+        writeln!(
+            out,
+            "nothing was changed; start the other nodes and try again, so that this one can rejoin them\n\
+             if they use TLS, add --config; if their addresses have changed, add --join"
+        )?;
+    }
+
+    writeln!(
+        out,
+        "if too many nodes are lost for a majority, create a new cluster with `sojourn restore`, \
+         from the surviving directories or a backup"
+    )
+}
+
+fn write_rebuild(findings: &Findings, apply_command: &str, out: &mut String) -> Result {
     writeln!(out, "peers: they hold a healthy copy of the catalog and of every shard")?;
     if findings.applied.is_empty() {
         return writeln!(

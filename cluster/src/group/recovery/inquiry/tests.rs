@@ -66,6 +66,21 @@ fn a_peer_that_is_down_is_waited_for_during_five_seconds() {
 }
 
 #[test]
+fn a_replica_with_a_truncated_log_waits_until_an_absent_peer_returns() {
+    let mut inquiry = inquiry();
+    inquiry.wait_without_limit();
+    for _ in 0..100 {
+        round(&mut inquiry, None, Some(follower(entry(9))));
+    }
+    assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
+    assert!(!inquiry.is_complete(own_vote(), entry(9)));
+
+    round(&mut inquiry, Some(follower(entry(10))), Some(follower(entry(9))));
+    assert!(inquiry.vote_condition(2).is_met_by(entry(10)));
+    assert!(inquiry.is_complete(own_vote(), entry(10)));
+}
+
+#[test]
 fn time_without_a_majority_does_not_count_as_waiting() {
     let mut inquiry = inquiry();
     for _ in 0..100 {

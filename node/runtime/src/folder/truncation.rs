@@ -1,0 +1,39 @@
+//! The marker that `sojourn repair` leaves when it truncates the log of a node with peers.
+//!
+//! It sets [`sojourn_cluster::HostConfig::is_log_truncated`] at every start, until the peers have
+//! sent the missing entries.
+
+use super::write_durably;
+use sojourn_cluster::Host;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(super) const MARKER: &str = "log-truncated";
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// # Errors
+/// The directory cannot be written.
+pub fn mark(dir: &Path) -> io::Result<()> {
+    write_durably(dir, MARKER, "This node waits for its peers to send the entries that it lost.")
+}
+
+pub(crate) fn is_marked(dir: &Path) -> bool {
+    dir.join(MARKER).exists()
+}
+
+/// Deletes the marker once every replica has caught up.
+pub(crate) async fn unmark_when_rebuilt((dir, host): (PathBuf, Arc<Host>)) {
+    if !is_marked(&dir) {
+        return;
+    }
+    while !host.are_logs_confirmed() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+
+    match tokio::fs::remove_file(dir.join(MARKER)).await {
+        Ok(()) => tracing::info!("the peers have rebuilt the truncated log"),
+        Err(error) => tracing::warn!(%error, "cannot delete {MARKER} in the data directory"),
+    }
+}
