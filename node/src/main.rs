@@ -14,23 +14,9 @@ fn main() -> ExitCode {
     let mut matches = help::extend(CommandLine::command()).get_matches();
     let sojourn = CommandLine::from_arg_matches_mut(&mut matches)
         .unwrap_or_else(|error| error.format(&mut CommandLine::command()).exit());
-    // openraft logs every failed append, and the node already reports what an operator needs to
-    // know. ractor enters two spans for each message, which would cost more than handling the
-    // message.
-    let default = match &sojourn.command {
-        AnyCommand::Server(ServerCommand::Serve(_)) => {
-            "info,openraft=off,ractor=warn,raft_engine=warn,sled=warn,fjall=warn,lsm_tree=warn"
-        }
-        AnyCommand::Server(_) => "warn,sojourn::action=info,openraft=off",
-        AnyCommand::Client(_) | AnyCommand::Reference => "error",
-    };
-    let filter = tracing_subscriber::EnvFilter::try_from_env("SOJOURN_LOG")
-        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(default));
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(std::io::stderr)
-        .with_ansi(std::io::stderr().is_terminal())
-        .init();
+
+    init_logging(&sojourn.command);
+
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .on_thread_park(memory::give_back)
@@ -42,6 +28,7 @@ fn main() -> ExitCode {
             return ExitCode::from(70);
         }
     };
+
     let code = runtime.block_on(async {
         match sojourn.command {
             AnyCommand::Server(ServerCommand::Dev(args)) => {
@@ -79,7 +66,28 @@ fn main() -> ExitCode {
             }
         }
     });
+
     // Don't wait for checkpoints that are still being written: the log has everything.
     runtime.shutdown_background();
     code
+}
+
+fn init_logging(command: &AnyCommand) {
+    // openraft logs every failed append, and the node already reports what an operator needs to
+    // know. ractor enters two spans for each message, which would cost more than handling the
+    // message.
+    let default = match command {
+        AnyCommand::Server(ServerCommand::Serve(_)) => {
+            "info,openraft=off,ractor=warn,raft_engine=warn,sled=warn,fjall=warn,lsm_tree=warn"
+        }
+        AnyCommand::Server(_) => "warn,sojourn::action=info,openraft=off",
+        AnyCommand::Client(_) | AnyCommand::Reference => "error",
+    };
+    let filter = tracing_subscriber::EnvFilter::try_from_env("SOJOURN_LOG")
+        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(default));
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(std::io::stderr)
+        .with_ansi(std::io::stderr().is_terminal())
+        .init();
 }

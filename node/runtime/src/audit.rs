@@ -154,6 +154,7 @@ impl AuditedCall {
         if is_traffic {
             return AuditedCall::default();
         }
+
         let operation = operation(api, &call.caller, path, workspace);
         let from_client = !call.forwarded;
         let recording = operation

@@ -175,6 +175,7 @@ pub async fn open_catalog(
 ) -> Result<Arc<Catalog>, NodeError> {
     let known = history.has_catalog()?;
     let machine = Arc::new(CatalogMachine::new(history));
+
     // Node 1 creates the catalog's group, once. Every other node is added to it.
     let begins = folder.node == 1 && joined.is_none();
     let group = if begins && !folder.had_log() {
@@ -189,6 +190,7 @@ pub async fn open_catalog(
     let group = group.map_err(NodeError::Open)?;
     report_rebuild(&group, known);
     let catalog = Catalog::new(machine.clone(), group.clone(), &me.console_url(config));
+
     // Others may have joined since node 1 created the group, so wait for the log to tell who the
     // voters are.
     let members = if begins {
@@ -204,6 +206,7 @@ pub async fn open_catalog(
     } else {
         group.members()
     };
+
     // A log that has lost its end may no longer list the other voters.
     let is_only_voter = members.voters.iter().eq([&folder.node])
         && group.confirmed_voters().await == members.voters;
@@ -218,6 +221,7 @@ pub async fn open_catalog(
             }
             Err(e) => return Err(NodeError::other(&e)),
         }
+
         if catalog.facts().is_none() {
             // Wait on the state, because `follow`, which builds the view, is not running yet.
             catalog
@@ -240,6 +244,7 @@ pub async fn open_catalog(
         }
         store_level_of_only_node(&catalog, folder).await?;
     }
+
     // A node that has no peers has applied its whole log by now.
     let was_guarded = !is_only_voter && rules::was_guarded(config);
     // A large catalog can take longer to load or replay, so the wait is repeated while it makes
@@ -256,6 +261,7 @@ pub async fn open_catalog(
             break waited;
         }
     };
+
     match waited {
         Ok(Ok(())) => Ok(catalog),
         _ => Err(NodeError::Other(format!(

@@ -359,12 +359,14 @@ impl Config {
             }
             figment = figment.merge(reading::Toml::file_exact(file));
         }
+
         figment = figment
             .merge(Env::prefixed("SOJOURN_").filter(|k| k.as_str().contains("__")).split("__"));
         let mut config: Config = figment.extract().map_err(|errors| {
             errors.into_iter().map(reading::explain).collect::<Vec<_>>().join("; ")
         })?;
         config.file = file.map(Path::to_owned);
+
         if let Some(dir) = &flags.data {
             config.data.dir.clone_from(dir);
         }
@@ -383,6 +385,7 @@ impl Config {
         if let Some(shards) = flags.shards {
             config.cluster.shards = shards;
         }
+
         config.check()?;
         Ok(config)
     }
@@ -420,6 +423,7 @@ impl Config {
                 self.cluster.removed_exit_code
             ));
         }
+
         self.audit.check()?;
         self.secrets.check()?;
         for seed in &self.cluster.join {
@@ -431,6 +435,7 @@ impl Config {
             }
         }
         self.listen.check()?;
+
         if let Some(place) = &self.backup.to {
             Location::parse(place).map_err(|why| format!("backup.to: {why}"))?;
         }
@@ -447,6 +452,7 @@ impl Config {
         if self.backup.keep_days == 0 {
             return Err("backup.keep_days is 0: expected at least 1".into());
         }
+
         let named = |text: &str| text.len() <= 64 && !text.chars().any(char::is_control);
         for (key, text) in [
             ("cluster.zone", Some(&self.cluster.zone)),
@@ -459,6 +465,7 @@ impl Config {
                 ));
             }
         }
+
         if self.checkpoint.every_seconds == 0 {
             return Err("checkpoint.every_seconds is 0: expected at least 1".into());
         }
@@ -476,6 +483,7 @@ impl Config {
                 return Err(format!("{name} is {bytes}: expected at least 65536"));
             }
         }
+
         if self.email.tracking && self.listen.public_url.is_none() {
             return Err("email.tracking is on, so tracked links need listen.public_url".into());
         }

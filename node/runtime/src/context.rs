@@ -150,12 +150,14 @@ impl ApiContext {
                 reply: Reply::Error(errors::item_error(&status)),
             });
         }
+
         if !call.forwarded {
             if self.topology.is_suspended() {
                 return Err(Undelivered { customer, input, responder, reply: SUSPENDED });
             }
             return self.router.submit(&self.queue, (customer, input), responder, call.until);
         }
+
         submit_here(&self.shards, &self.disk_full, customer, input, responder).map_err(
             |undelivered| match undelivered.reply {
                 Reply::NotOwner => {

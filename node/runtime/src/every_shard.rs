@@ -58,6 +58,7 @@ fn query<'a, 'h: 'a>(
             None => now + call.until.saturating_duration_since(now) * 3 / 4,
         };
         let scan_until = now + until.saturating_duration_since(now) * 3 / 4;
+
         let turns = &Semaphore::new(AT_ONCE);
         let scan = &|shard, _| -> Handling<'_> {
             Box::pin(async move {
@@ -71,6 +72,7 @@ fn query<'a, 'h: 'a>(
             let response = api.owners.run_read(&call, number, request, None, scan);
             (number, response.await)
         });
+
         let mut parts = Vec::new();
         let mut missing = Vec::new();
         for (number, response) in futures::future::join_all(reads).await {

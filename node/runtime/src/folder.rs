@@ -177,11 +177,13 @@ impl Folder {
                 "it is a file, expected a directory; choose another with --data".into(),
             ));
         }
+
         let writing = |e: std::io::Error| fail(cannot_write(&e));
         permissions::create_private(dir).map_err(writing)?;
         if let Some(why) = permissions::ownership_problem(dir) {
             return Err(fail(why));
         }
+
         let lock = File::create(dir.join("lock")).map_err(writing)?;
         match lock.try_lock() {
             Ok(()) => {}
@@ -195,6 +197,7 @@ impl Folder {
             }
             Err(TryLockError::Error(e)) => return Err(fail(e.to_string())),
         }
+
         removed::set_aside_if_requested(dir).map_err(writing)?;
         if !dir.join("FORMAT").exists() {
             let was_member = removed::was_member(dir);
@@ -213,6 +216,7 @@ impl Folder {
             permissions::make_private(dir);
             return Ok(Found::New(NewFolder { dir: dir.to_owned(), lock }));
         }
+
         let level = FolderLevel::read(dir).map_err(unsafe_data)?;
         let read = |name: &str| read_text(&dir.join(name)).map_err(unsafe_data);
         let id = read("node-id")?;
@@ -229,6 +233,7 @@ impl Folder {
                     .into(),
             ));
         }
+
         Ok(Found::Node(Folder {
             dir: dir.to_owned(),
             cluster,

@@ -48,6 +48,7 @@ async fn serve(
     let (health, health_service) = tonic_health::server::health_reporter();
     // Set the status before the first request can arrive.
     report(&health, serving(api)).await;
+
     let served = tonic::transport::Server::builder()
         .accept_http1(true)
         .http2_keepalive_interval(Some(Duration::from_secs(20)))
@@ -61,6 +62,7 @@ async fn serve(
         .add_service(InterceptedService::new(reflection::v1(), any_identity(api)))
         .add_service(InterceptedService::new(reflection::v1alpha(), any_identity(api)))
         .serve_with_incoming_shutdown(ports.incoming, closing.cancelled_owned());
+
     tokio::select! {
         ended = served => ended?,
         () = follow_readiness(api, &health) => {}

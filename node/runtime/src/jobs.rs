@@ -157,6 +157,7 @@ impl JobMonitor {
                 return;
             }
         };
+
         let mut delay = FIRST_DELAY;
         loop {
             let started = Instant::now();
@@ -164,6 +165,7 @@ impl JobMonitor {
             let Some(error) = self.observe(name, async { start().await }).await else {
                 return;
             };
+
             if started.elapsed() > LONGEST_DELAY {
                 delay = FIRST_DELAY;
             }
@@ -173,6 +175,7 @@ impl JobMonitor {
                 error,
                 "a background job panicked; restarting it in {seconds} s"
             );
+
             tokio::time::sleep(delay).await;
             delay = LONGEST_DELAY.min(delay * 2);
         }

@@ -107,6 +107,7 @@ impl Listeners {
         };
         let keys = open("tls", &listen.tls)?;
         let public_keys = open("public_tls", &listen.public_tls)?;
+
         let proxies = TrustedProxies::parse(&listen.trusted_proxies).map_err(NodeError::Usage)?;
         let public = listen.public.map(|_| {
             let keys = public_keys.clone().or_else(|| keys.clone());
@@ -114,6 +115,7 @@ impl Listeners {
                 .with_hsts(listen, listen.public_url.as_deref())
         });
         let exposure = Arc::new(Exposure::new(config));
+
         Ok(Listeners {
             grpc: Security::new(keys.clone(), listen.plain, &proxies).with_exposure(&exposure),
             http: Security::new(keys.clone(), listen.plain, &proxies)

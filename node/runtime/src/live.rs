@@ -27,11 +27,13 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
     if rehearsal::is_active() {
         return Vec::new();
     }
+
     let mut version = api.topology.version();
     let mut lagging: BTreeMap<u16, String> =
         (0..api.shards.count()).map(|shard| (shard, String::new())).collect();
     loop {
         version.borrow_and_update();
+
         let round = until.min(Instant::now() + ROUND);
         for why in lagging.values_mut() {
             "it has no known owner at the moment".clone_into(why);
@@ -46,12 +48,14 @@ pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1:
                 }
             }
         }
+
         if lagging.is_empty() || Instant::now() >= until {
             break;
         }
         let pause = until.min(Instant::now() + AGAIN);
         drop(tokio::time::timeout_at(pause, version.changed()).await);
     }
+
     lagging.into_iter().map(|(shard, why)| v1::ShardLag { shard: shard.into(), why }).collect()
 }
 
@@ -99,10 +103,12 @@ async fn ask(
         let of = |shard| (shard, Some(format!("{owner} owns it and {why}")));
         shards.iter().copied().map(of).collect()
     };
+
     let channel = match api.membership.transport.channel(node) {
         Ok(channel) => channel,
         Err(error) => return all_lag(format!("cannot be reached: {error}")),
     };
+
     let left = until.saturating_duration_since(Instant::now());
     let request = wire::AwaitCatalogRequest {
         position,
@@ -110,10 +116,10 @@ async fn ask(
     };
     let mut client = NodesClient::new(channel);
     let answer = tokio::time::timeout_at(until + LATE, client.await_catalog(request)).await;
+
     match answer {
         Ok(Ok(answer)) => {
-            let lags = answer.into_inner().shards;
-            let lags = lags.into_iter().filter_map(|lag| {
+            let lags = answer.into_inner().shards.into_iter().filter_map(|lag| {
                 let why = (!lag.reached).then_some(lag.why);
                 Some((u16::try_from(lag.shard).ok()?, why))
             });

@@ -113,6 +113,7 @@ impl Metrics {
 
     fn receipt(&self, receipt: &v1::Receipt) {
         use v1::fate::Fate;
+
         let look_up = |fate: &str| self.receipts.with_label_values(&[fate]);
         let count = |series: &Series, fate: &str| series.get_or_init(|| look_up(fate)).inc();
         if receipt.duplicate {
@@ -121,6 +122,7 @@ impl Metrics {
         if receipt.no_match {
             return count(&self.common.no_match, "no_match");
         }
+
         // A receipt can have dozens of these, and each increment is an atomic operation.
         let mut unmatched = 0;
         let mut ended = 0;
@@ -137,6 +139,7 @@ impl Metrics {
                 None => look_up("unknown").inc(),
             }
         }
+
         for (series, fate, parts) in
             [(&self.common.unmatched, "unmatched", unmatched), (&self.common.ended, "ended", ended)]
         {

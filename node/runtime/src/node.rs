@@ -156,6 +156,7 @@ impl Node {
         self.membership.stopping.cancel();
         // Notify the peers, so that they take over before the listeners close.
         self.membership.topology.own_changed();
+
         let leaving = async {
             let holds = Box::pin(handover::settle_for_stop(&self.membership)).await;
             let kept = leader_balancer::leave(&self.membership, LEAVE_WITHIN).await;
@@ -168,12 +169,35 @@ impl Node {
                 "some groups could not be handed over; the other nodes will elect new owners"
             );
         }
+
         // A client reopens an ended stream immediately, so it must first learn that this connection
         // is closing.
         self.unlisten.cancel();
         self.connections_closed(GO_AWAY_WITHIN).await;
         self.closing.cancel();
 
+        self.drain_signals().await;
+        self.connections_closed(LAST_ANSWERS).await;
+        crate::workspaces::exchange::flush(&self.membership).await;
+        let flushed = tokio::time::timeout(LAST_AUDIT_ROWS, crate::audit::flush(&self.api)).await;
+        if !matches!(flushed, Ok(Ok(()))) {
+            tracing::warn!(
+                "the refusals and reads of the last minute were not added to the audit trail"
+            );
+        }
+
+        self.stop.cancel();
+        self.supervisor.stop(None);
+        self.write_final_checkpoints().await;
+        if let Err(error) = self.api.shards.signal_types.save().await {
+            tracing::warn!(%error, "the signal catalogue was not saved");
+        }
+        self.host.close().await;
+        self.jobs.shutdown().await;
+    }
+
+    /// Waits, up to a limit, for the signals that this node is processing or has forwarded.
+    async fn drain_signals(&self) {
         // Requests in flight end by their own deadlines.
         let deadline = tokio::time::Instant::now() + DRAIN_WITHIN;
         for shard in self.api.shards.all() {
@@ -186,6 +210,7 @@ impl Node {
                 }
             }
         }
+
         // So do the signals that were forwarded to other nodes.
         while self.api.queue.count() > 0 {
             let freed = self.api.queue.freed();
@@ -195,16 +220,10 @@ impl Node {
                 break;
             }
         }
-        self.connections_closed(LAST_ANSWERS).await;
-        crate::workspaces::exchange::flush(&self.membership).await;
-        let flushed = tokio::time::timeout(LAST_AUDIT_ROWS, crate::audit::flush(&self.api)).await;
-        if !matches!(flushed, Ok(Ok(()))) {
-            tracing::warn!(
-                "the refusals and reads of the last minute were not added to the audit trail"
-            );
-        }
-        self.stop.cancel();
-        self.supervisor.stop(None);
+    }
+
+    /// Checkpoints every shard and flushes the features, so that the next start has less to replay.
+    async fn write_final_checkpoints(&self) {
         let checkpoints: Vec<_> =
             self.api.shards.all().iter().map(|s| s.group.checkpoint_now()).collect();
         // A group that is installing a snapshot on a full disk cannot checkpoint until it is
@@ -215,6 +234,7 @@ impl Node {
                 tracing::warn!("{name} was not written in time; the next start will catch up");
             }
         }
+
         for checkpoint in checkpoints {
             let Ok(made) = tokio::time::timeout_at(deadline, checkpoint).await else {
                 tracing::warn!(
@@ -235,10 +255,5 @@ impl Node {
                 }
             }
         }
-        if let Err(error) = self.api.shards.signal_types.save().await {
-            tracing::warn!(%error, "the signal catalogue was not saved");
-        }
-        self.host.close().await;
-        self.jobs.shutdown().await;
     }
 }

@@ -38,6 +38,7 @@ pub fn authorize(
     if kept || (env.is_empty() && file.is_empty()) {
         return Ok(());
     }
+
     let is_invalid = |text: &str| text.len() > LOCATION_BYTES || text.contains(char::is_control);
     if is_invalid(env) || is_invalid(file) {
         let why = format!(
@@ -45,6 +46,7 @@ pub fn authorize(
         );
         return Err(errors::invalid_field(field, why));
     }
+
     if let Some(name) = stored_name(file) {
         validate_name(name).map_err(|why| errors::invalid_field(field, why))?;
         if !env.is_empty() {
@@ -53,6 +55,7 @@ pub fn authorize(
         }
         return api.require(Feature::StoredSecrets);
     }
+
     let home = api.secrets_dir.as_ref().zip(workspace).map(|(dir, workspace)| dir.join(workspace));
     if let Some(home) = home.as_ref().filter(|_| !file.is_empty()) {
         // Joining leaves an absolute path as it is.
@@ -62,10 +65,12 @@ pub fn authorize(
             return Ok(());
         }
     }
+
     let access = api.catalog.access();
     if (call.caller.require(&access, Permission::ClusterAccess, EVERYWHERE)).is_ok() {
         return Ok(());
     }
+
     let named = match env {
         "" => format!("the file {file}"),
         _ => format!("the environment variable {env}"),

@@ -57,15 +57,18 @@ impl ReceiptObserver for SignalTypes {
         if matches!(sent.history(), v1::History::End | v1::History::Wake) {
             return;
         }
+
         let now = clock::wall().0;
         self.feed.push(receipted, now);
         if receipted.receipt.duplicate {
             return;
         }
+
         let receipt = receipted.receipt;
         let is_erased = |note: &String| Reason::of(note) == Reason::NotRecorded;
         let is_discarded =
             receipt.no_match && receipt.decision.is_empty() && !receipt.notes.iter().any(is_erased);
+
         let shape = describe::shape(space, signal) ^ u64::from(is_discarded);
         let slot = &self.recorded[shape as usize % SHAPES];
         let stamp = shape.wrapping_add((now / 1_000_000).unsigned_abs());

@@ -80,6 +80,7 @@ async fn submit_batch(
             ),
         ));
     }
+
     let (tx, mut rx) = mpsc::unbounded_channel();
     let mut results: Vec<Option<v1::ItemResult>> = vec![None; count];
     let mut access = SourceCheck::new(api, &call, signals::SendBatch::PATH);
@@ -107,6 +108,7 @@ async fn submit_batch(
         }
     }
     drop(tx);
+
     let by = call.answer_by();
     while let Ok(Some((number, reply))) = tokio::time::timeout_at(by, rx.recv()).await {
         self::count(&api.metrics, &call, &reply);
@@ -114,6 +116,7 @@ async fn submit_batch(
             *slot = Some(item_of(reply));
         }
     }
+
     let late = || {
         let reply = Reply::Unknown(format!("no response within {:?}", call.within));
         self::count(&api.metrics, &call, &reply);
@@ -166,7 +169,7 @@ pub async fn submit_in_turn(
     let mut submitted = api.submit(customer, Arc::new(input), responder, call);
     // The first attempt usually succeeds, so wait for free capacity only after a rejection.
     while let Err(undelivered) = submitted {
-        let of_turns = matches!(
+        let is_at_in_flight_limit = matches!(
             undelivered.reply,
             Reply::Overloaded {
                 cause: "overloaded_customer"
@@ -176,9 +179,10 @@ pub async fn submit_in_turn(
                 ..
             }
         );
-        if call.forwarded || !of_turns {
+        if call.forwarded || !is_at_in_flight_limit {
             return undelivered.responder.give(undelivered.reply);
         }
+
         let all_in_flight: Vec<Arc<InFlight>> = match api.local(undelivered.customer.hash) {
             Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
             None => Vec::new(),
@@ -189,9 +193,11 @@ pub async fn submit_in_turn(
         for waiting in &mut freed {
             waiting.as_mut().enable();
         }
+
         let Undelivered { customer, input, responder, .. } = undelivered;
         submitted = api.submit(customer, input, responder, call);
         let Err(still) = submitted else { return };
+
         let any = futures::future::select_all(freed);
         if tokio::time::timeout_at(call.until, any).await.is_err() {
             return still.responder.give(still.reply);

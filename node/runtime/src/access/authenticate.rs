@@ -36,12 +36,14 @@ pub fn authenticate(
         let text = format!("the header {FORWARDED} is accepted only from nodes, on the peer port");
         return Err(with_reason(Code::PermissionDenied, "nodes_only", text));
     }
+
     let connection = extensions.get::<Connection>();
     let unidentified = anonymous(extensions);
     // The socket is the way back in for someone whose saved token no longer works.
     if connection.is_some_and(|connection| connection.socket_owner) {
         return Ok(Caller { via: Via::Socket, ..unidentified });
     }
+
     if let Some(secret) = headers.get(header::AUTHORIZATION).and_then(bearer) {
         // A proxy in front of an open cluster may pass on a token of its own.
         if TokenKind::of(secret).is_some() || api.catalog.access().guarded {
@@ -49,12 +51,14 @@ pub fn authenticate(
             return from_secret(api, secret, &kinds, unidentified.address);
         }
     }
+
     // A cookie that has expired, or that another server on this host has set, counts as none.
     if let Some(SessionCookie(secret)) = extensions.get::<SessionCookie>()
         && let Ok(caller) = from_secret(api, secret, &[TokenKind::Session], unidentified.address)
     {
         return Ok(caller);
     }
+
     let holder = connection
         .into_iter()
         .flat_map(|c| c.certificate_names.iter())

@@ -113,6 +113,7 @@ impl Caller {
             }
             Via::Certificate => {}
         }
+
         match self.record(state) {
             Some(principal) if !principal.disabled => Ok(()),
             Some(principal) if principal.account.is_some() => Err(with_reason(
@@ -244,6 +245,7 @@ impl Caller {
             Some(EVERYWHERE) => " for the whole cluster (*)".to_owned(),
             Some(workspace) => format!(" in workspace {workspace}"),
         };
+
         let unrestricted =
             self.record(state).zip(place).map(|(p, place)| state.permissions(p, None, place));
         let remedy = if unrestricted.is_some_and(|held| held.contains(permission)) {
@@ -259,6 +261,7 @@ impl Caller {
             }
             format!("ask an administrator for a profile that includes it ({})", profiles.join(", "))
         };
+
         let text = format!("{name} lacks the permission {permission}{within}; {remedy}");
         with_reason(Code::PermissionDenied, "permission_denied", text)
     }

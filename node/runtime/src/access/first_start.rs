@@ -74,6 +74,7 @@ fn add_administrator(
         }),
         ..Principal::default()
     });
+
     change.put_credentials.push(Credential {
         created_by: ACTOR.to_owned(),
         expires_at: Some(now + FIRST_TOKEN_LIFETIME),
@@ -92,6 +93,7 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
     let is_alone = state.cluster.present().count() == 1
         && catalog.group().members().voters.iter().eq([&me])
         && Feature::AccessControl.is_available_at(catalog.level().get());
+
     if is_alone && !state.access.guarded {
         let mut change = AccessChange {
             guard: config.access.enabled || marker.exists(),
@@ -110,6 +112,7 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
                 .map_err(|error| NodeError::other(&error))?;
         }
     }
+
     if catalog.access().guarded {
         // A marker that stays behind has no effect.
         drop(std::fs::remove_file(marker));

@@ -159,6 +159,7 @@ impl Admission {
         if self.rule == Rule::Public {
             return std::future::pending().await;
         }
+
         let mut changes = api.catalog.watch_access();
         loop {
             let (state, now) = (changes.borrow_and_update().clone(), clock::wall().0);
@@ -166,6 +167,7 @@ impl Admission {
             if let Err(status) = allowed.and_then(|()| self.authorize(&api, &state)) {
                 return status;
             }
+
             let credential = self.caller.credential(&state);
             // An open stream counts as using a token, but does not keep an idle person logged in.
             if let (Via::Credential(id), Some(credential)) = (self.caller.via, credential)
@@ -173,6 +175,7 @@ impl Admission {
             {
                 api.observed.uses.note(id, credential, now);
             }
+
             let pause = credential
                 .and_then(expiry)
                 .map(|at| at.abs_diff(now))

@@ -49,11 +49,13 @@ impl SourceCheck {
         let caller = self.caller;
         let operation = self.operation;
         let refuse = |status| refused(api, &caller, operation, workspace, status);
+
         if self.allowed.as_deref() != Some(workspace) || changes.has_changed().unwrap_or(true) {
             self.allowed = None;
             let state = changes.borrow_and_update().clone();
             caller.check(&state, clock::wall().0).map_err(refuse)?;
             authorize(&state, &caller, Permission::SignalsSend, Some(workspace)).map_err(refuse)?;
+
             // Opening the stream named no workspace, and a source says more about a program than
             // its user agent.
             let is_stream = [signals::Stream::PATH, signals::SendStream::PATH].contains(&operation);
@@ -62,9 +64,11 @@ impl SourceCheck {
                 let program = format!("source {source}");
                 callers.note(caller.address, &program, workspace);
             }
+
             self.sources = caller.sources(&state);
             self.allowed = Some(workspace.to_owned());
         }
+
         match &self.sources {
             Some(sources) if !sources.iter().any(|allowed| allowed == source) => {
                 let text = format!(

@@ -74,10 +74,12 @@ impl Listings {
                 all.remove(&smallest);
             }
         }
+
         let listing = all.entry(key).or_insert_with(Listing::new);
         if listing.since.elapsed() >= WINDOW {
             *listing = Listing::new();
         }
+
         let new: HashSet<u64> = customers
             .into_iter()
             .filter(|customer| !listing.customers.contains(customer))
@@ -86,6 +88,7 @@ impl Listings {
             listing.customers.extend(new);
             return Volume::Small;
         }
+
         let is_new = may_download && !listing.is_recorded;
         listing.is_recorded |= is_new;
         Volume::Bulk { is_new }
@@ -174,15 +177,18 @@ pub(crate) fn count(
     if customers.is_empty() {
         return Ok(());
     }
+
     let may_download = may_download(api, caller, workspace);
     let key = (caller.principal, workspace.to_owned());
     let Volume::Bulk { is_new } = api.listings.add(key, customers, may_download) else {
         return Ok(());
     };
+
     let what = format!("listing more than {CUSTOMERS} customers in an hour");
     if !may_download {
         return Err(denied(&what, workspace));
     }
+
     if is_new && let Some(operation) = operation(api, caller, path, workspace) {
         api.audit.note(AuditRow {
             operation: "Downloads.Detected".to_owned(),

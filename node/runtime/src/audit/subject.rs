@@ -29,11 +29,13 @@ pub(super) fn describe(
     let Ok(request) = DynamicMessage::decode(method.input(), request) else {
         return Some(row);
     };
+
     let field = |name| request.get_field_by_name(name);
     let flag = |name| field(name).and_then(|value| value.as_bool());
     if flag("dry_run") == Some(true) {
         return None;
     }
+
     let customer = customer_in(&request, DEPTH).or_else(|| {
         let response = DynamicMessage::decode(method.output(), response).ok()?;
         customer_in(&response, DEPTH)
@@ -42,6 +44,7 @@ pub(super) fn describe(
         row.object_type = "customer".to_owned();
         row.customer = pseudonym_text(operation.key.as_deref(), &row.workspace, &customer);
     }
+
     match row.operation.as_str() {
         "Audiences.Enrol" => {
             row.object_type = "journey".to_owned();

@@ -167,6 +167,7 @@ impl Listen {
                 }
             }
         }
+
         for (key, url) in [("public_url", &self.public_url), ("console_url", &self.console_url)] {
             if let Some(url) = url.as_ref().filter(|url| !is_url(url)) {
                 return Err(format!(
@@ -174,6 +175,7 @@ impl Listen {
                 ));
             }
         }
+
         TrustedProxies::parse(&self.trusted_proxies)?;
         if self.public.is_none() && self.public_tls.is_some() {
             return Err("listen.public_tls has no effect without listen.public".into());

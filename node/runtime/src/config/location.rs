@@ -51,6 +51,7 @@ impl Location {
                 "{text:?} is not a valid backup location: expected a directory, file:///directory or s3://bucket/prefix"
             )
         };
+
         match text.split_once("://") {
             None => std::path::absolute(text).map(Location::Folder).map_err(|_| wrong()),
             Some((scheme, _)) if scheme.eq_ignore_ascii_case("file") => url::Url::parse(text)

@@ -43,6 +43,7 @@ fn what_is_wrong_is_named() {
         let error = Config::load(Some(&file), &Flags::default()).unwrap_err();
         assert!(error.contains(named), "{text:?}: {error}");
     }
+
     let missing = dir.path().join("none.toml");
     let error = Config::load(Some(&missing), &Flags::default()).unwrap_err();
     assert!(error.contains("does not exist"), "{error}");

@@ -101,11 +101,13 @@ impl Row {
                 Box::pin(async move {
                     let call = CallContext::of(&request)?;
                     let (metadata, extensions, mut input) = request.into_parts();
+
                     default_workspace(&api, &call, &spec, input.workspace_mut());
                     let headers = (&metadata, &extensions);
                     let admission = authorise(&api, &call, &spec, headers, input.workspace())?;
                     drop((metadata, extensions));
                     spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
+
                     let output = handler(call, input).await?;
                     Ok(Response::new(match admission {
                         Some(admission) => R::Shape::guard(output, &api, admission),
@@ -114,6 +116,7 @@ impl Row {
                 })
             })
         };
+
         let serve = Arc::new(serve);
         Row { spec, serve, decode: None }
     }

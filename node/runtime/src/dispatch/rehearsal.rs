@@ -46,6 +46,7 @@ impl Rehearser {
             let why = format!("expected at most {STEPS}");
             return Err(errors::invalid_field("steps", why));
         }
+
         let call = &CallContext { forwarded: false, ..call.for_upload() };
         let steps = async {
             let mut results = Vec::new();
@@ -56,6 +57,7 @@ impl Rehearser {
                     let why = "the check ran out of time; shorten the journey tests, or check fewer files at once";
                     return Err(with_reason(Code::FailedPrecondition, "too_slow", why));
                 }
+
                 let error = result.as_ref().err().map(errors::item_error);
                 let response = result.unwrap_or_default();
                 bytes += response.len();
@@ -67,6 +69,7 @@ impl Rehearser {
             }
             Ok(v1::RehearseResponse { results })
         };
+
         api.catalog.rehearse(call.until, Box::pin(steps)).await.map_err(errors::not_changed)?
     }
 
@@ -83,6 +86,7 @@ impl Rehearser {
         let (Rule::Needs(permission), Some(decode)) = (row.spec.rule, &row.decode) else {
             return Err(unsupported());
         };
+
         if step.request.len() > row.spec.limit {
             let why = format!("expected at most {} bytes", row.spec.limit);
             return Err(errors::invalid_field("request", why));
@@ -92,12 +96,14 @@ impl Rehearser {
             let why = format!("every step must be for workspace {space}");
             return Err(errors::invalid_field("workspace", why));
         }
+
         let access = api.catalog.access();
         call.caller.require(&access, permission, space)?;
         workspaces::require_usable(api, space, permission)?;
         if let Some(actor) = request.actor_mut() {
             call.caller.set_actor(&access, actor);
         }
+
         if let Some(check) = request.check(call) {
             check.await?;
         }

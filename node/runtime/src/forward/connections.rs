@@ -61,12 +61,14 @@ impl Connections {
             let channel = self.transport.channel(node).map_err(|e| e.to_string())?;
             return Ok(Connection { address, channel });
         }
+
         let mut public = self.public.lock();
         if let Some(known) = public.get(&node)
             && known.address == address
         {
             return Ok(known.clone());
         }
+
         let endpoint = Endpoint::from_shared(format!("http://{address}"))
             .map_err(|e| format!("the address {address:?} of node {node} cannot be used: {e}"))?;
         let channel = endpoint

@@ -75,6 +75,7 @@ impl CallContext {
                 Some(number.ok_or_else(wrong)?)
             }
         };
+
         let from_peer = extensions.get::<FromPeer>().is_some();
         let forwarded = from_peer && metadata.contains_key(FORWARDED);
         let caller = match extensions.get::<Caller>() {
@@ -83,6 +84,7 @@ impl CallContext {
             None => Caller::ANONYMOUS,
         };
         let record = forwarded.then(|| metadata.get(RECORD)?.to_str().ok()?.parse().ok());
+
         let call = CallContext {
             caller,
             within: within.unwrap_or(limits::DEADLINE),

@@ -128,6 +128,7 @@ impl ForwardQueue {
         let to: Weak<ForwardQueue> = Arc::downgrade(self);
         let back = ReturnPath { to, number, until };
         let responder = responder.returning(Some(back));
+
         let undelivered = if self.waits_of(customer.hash) {
             let reply = Reply::NotOwner;
             Undelivered { customer, input, responder, reply }
@@ -140,6 +141,7 @@ impl ForwardQueue {
         if !matches!(undelivered.reply, Reply::NotOwner) {
             return Err(undelivered);
         }
+
         let bytes = bytes_of(&undelivered.input);
         if let Err(cause) = self.hold(undelivered.customer.hash, bytes, false) {
             let reply = Reply::Overloaded { cause, retry_after: RETRY_AFTER };
@@ -290,6 +292,7 @@ pub fn submit_here(
             }
         }
     };
+
     Err(Undelivered { customer, input, responder, reply })
 }
 

@@ -57,19 +57,21 @@ pub(super) async fn run(
     let mut batch = Vec::with_capacity(AT_ONCE);
     while signals.recv_many(&mut batch, AT_ONCE).await > 0 {
         let waiting: HashSet<u64> = batch.iter().map(|s| s.number).collect();
+
         let opened = tokio::select! {
             opened = tokio::time::timeout(OPEN_WITHIN, open(me, &connection)) => opened
                 .unwrap_or_else(|_| Err(format!("no stream within {} s", OPEN_WITHIN.as_secs()))),
             () = given_up.cancelled() => Err(LOST.into()),
         };
-        let why = match opened {
+        let failure = match opened {
             Ok(stream) => {
                 carry(stream, &mut batch, waiting, &mut signals, &events, &given_up).await
             }
             Err(why) => Some((why, HashSet::new(), waiting)),
         };
         batch.clear();
-        let Some((why, unknown, unsent)) = why else {
+
+        let Some((why, unknown, unsent)) = failure else {
             return;
         };
         let broken = Event::Broken {
@@ -131,6 +133,7 @@ async fn carry(
         if !more && waiting.is_empty() {
             return None;
         }
+
         tokio::select! {
             answer = stream.acks.message() => match answer {
                 Ok(Some(answer)) => {
@@ -151,6 +154,7 @@ async fn carry(
             () = given_up.cancelled() => break LOST.to_owned(),
         }
     };
+
     let given = {
         let mut given = stream.given.lock();
         given.closed = true;

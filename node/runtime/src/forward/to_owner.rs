@@ -70,6 +70,7 @@ impl Owners {
         let mut version = self.membership.topology.version();
         loop {
             version.borrow_and_update();
+
             let owner = self.membership.topology.owner(shard);
             let (answer, forwarded) = match owner {
                 Owner::Here(replica) => {
@@ -82,6 +83,7 @@ impl Owners {
                 Owner::There(node) => (self.send(node, call, request).await, true),
                 Owner::Unknown => (Err(self.not_owner(shard)), false),
             };
+
             match answer {
                 Err(status) if call.forwarded && errors::is_not_owner(&status) => {
                     return Err(self.not_owner(shard));
@@ -106,11 +108,13 @@ impl Owners {
         if sojourn_engine::catalog::rehearsal::is_active() {
             return here().await;
         }
+
         let mut version = self.membership.topology.version();
         let mut role = self.membership.catalog.group().role();
         loop {
             version.borrow_and_update();
             role.borrow_and_update();
+
             let owner = self.membership.catalog_owner();
             let (answer, forwarded) = match owner {
                 _ if self.membership.owns_catalog() => (here().await, false),
@@ -120,6 +124,7 @@ impl Owners {
                 }
                 Some(_) | None => (Err(self.moved(None, None)), false),
             };
+
             match answer {
                 Err(status) if call.forwarded && errors::is_not_owner(&status) => {
                     return Err(self.moved(None, owner));
@@ -127,6 +132,7 @@ impl Owners {
                 Err(status) => again(call, Kind::Change, forwarded, status)?,
                 done => return done,
             }
+
             let news = async {
                 tokio::select! {
                     _ = version.changed() => {}
@@ -161,15 +167,16 @@ impl Owners {
         let at_least =
             options.and_then(|o| o.at_least.as_ref()).filter(|p| p.shard == u32::from(shard));
         let stale = options.is_some_and(|o| o.stale);
+
         if (stale || at_least.is_some())
             && let Some(replica) = self.membership.shards.local(shard)
         {
             let patience = Instant::now() + call.left() / PATIENCE_PART;
-            let there_already = match at_least {
+            let is_caught_up = match at_least {
                 Some(at) => applied(&replica, at.index, patience).await,
                 None => true,
             };
-            if there_already {
+            if is_caught_up {
                 let seen = seen(&replica);
                 match here(replica, seen).await {
                     Err(status) if errors::reason(&status).as_deref() == Some("behind") => {}
@@ -177,12 +184,12 @@ impl Owners {
                 }
             }
         }
+
         if stale && !call.forwarded && self.membership.shards.local(shard).is_none() {
             for node in self.replicas_elsewhere(shard) {
                 let within = call.left() / PATIENCE_PART;
-                let asked = self.send(node, call, request);
-                let asked = tokio::time::timeout(within, asked).await;
-                match asked {
+                let response = tokio::time::timeout(within, self.send(node, call, request)).await;
+                match response {
                     // Try another replica, or the owner.
                     Err(_) => {}
                     Ok(Err(status)) if errors::is_not_owner(&status) || !was_answered(&status) => {}
@@ -190,6 +197,7 @@ impl Owners {
                 }
             }
         }
+
         let confirmed = |replica: Arc<Shard>| async move {
             let read = replica.group.read_index(call.until).await;
             let at = read.map_err(|e| {
@@ -204,6 +212,7 @@ impl Owners {
                 );
                 return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
             }
+
             let seen = ReadFreshness { age_ms: 0, ..seen(&replica) };
             here(replica, seen).await
         };

@@ -130,6 +130,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             "stop the old cluster, then run `sojourn cluster begin-restored`, with --hold if signals will be resent",
         );
     }
+
     if status.catalog_owner == 0 {
         let advice =
             format!("start a majority of {}", NodeNames::of(status).nodes(&status.catalog_voters));
@@ -140,6 +141,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             advice,
         );
     }
+
     if let Some(change) =
         status.change.as_ref().filter(|change| change.state() == v1::ChangeState::Paused)
     {
@@ -152,6 +154,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             advice,
         );
     }
+
     let versions: BTreeSet<&str> = status
         .nodes
         .iter()
@@ -191,6 +194,7 @@ fn of_failures(node: &NodeStatus, problems: &mut Problems) {
     if !node.reachable {
         return;
     }
+
     let label = label(node);
     for v1::JobFailure { job, error, .. } in &node.job_failures {
         problems.add(
@@ -200,6 +204,7 @@ fn of_failures(node: &NodeStatus, problems: &mut Problems) {
             "it restarts automatically, and this clears after ten minutes without a panic; please report this bug with the node's log",
         );
     }
+
     for v1::ActorFailure { actor, .. } in &node.actor_failures {
         problems.add(
             Kind::ActorFailed,
@@ -208,6 +213,7 @@ fn of_failures(node: &NodeStatus, problems: &mut Problems) {
             "look for held executions with `sojourn execution list --incident`, and please report this bug with the node's log; this clears after ten minutes without a panic",
         );
     }
+
     for v1::ReplicaFailure { shard, error } in &node.replica_failures {
         problems.add(
             Kind::ReplicaFailed,
@@ -239,6 +245,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
         );
         return problems.add(Kind::NodeAway, Degraded, text, advice);
     }
+
     if node.disk_short {
         problems.add(
             Kind::DiskShort,
@@ -247,6 +254,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
             "free some space, or enlarge the disk",
         );
     }
+
     of_certificates(node, status.at, problems);
     if let Some(relay) = &node.relay
         && let Some(since) = relay.failing_since
@@ -263,6 +271,7 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
             "check the relay and the `[email]` settings; the messages are retried for three days",
         );
     }
+
     for warning in &node.warnings {
         problems.add(
             Kind::NodeWarning,
@@ -331,20 +340,13 @@ fn of_time(status: &ClusterStatus, problems: &mut Problems) {
 }
 
 fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
-    let shards = |is: &dyn Fn(&ShardStatus) -> bool| {
-        let found: Vec<String> = status
-            .shards
-            .iter()
-            .filter(|shard| is(shard))
-            .map(|shard| shard.shard.to_string())
-            .collect();
-        (!found.is_empty()).then(|| found.join(", "))
-    };
+    let shards = |is: &dyn Fn(&ShardStatus) -> bool| list_shards(status, is);
     let nodes = |is: fn(&NodeStatus) -> bool| -> Vec<u64> {
         status.nodes.iter().filter(|node| is(node)).map(id).collect()
     };
     let away = nodes(|node| !node.reachable);
     let short = nodes(|node| node.disk_short);
+
     if let Some(unowned) = shards(&|shard| shard.owner == 0) {
         let advice = if away.is_empty() {
             "an election takes a second or two; if this persists, check the logs".to_owned()
@@ -361,6 +363,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             advice,
         );
     }
+
     if let Some(differing) = shards(&|shard| shard.replicas_differ) {
         problems.add(
             Kind::ReplicasDiffer,
@@ -369,6 +372,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             "run `sojourn cluster verify` to see which node differs, replace it as docs/production/repair.md describes, and verify again",
         );
     }
+
     let lacks_room =
         |shard: &ShardStatus| crate::membership::disk::lacks_room(&shard.voters, &short, &away);
     if let Some(full) = shards(&lacks_room) {
@@ -378,6 +382,23 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
         );
         problems.add(Kind::NoRoom, Unavailable, text, "free some space, or enlarge the disks");
     }
+
+    check_replication(status, &away, problems);
+}
+
+/// The numbers of the matching shards as a comma-separated list, if there are any.
+fn list_shards(status: &ClusterStatus, matches: &dyn Fn(&ShardStatus) -> bool) -> Option<String> {
+    let numbers: Vec<String> = status
+        .shards
+        .iter()
+        .filter(|shard| matches(shard))
+        .map(|shard| shard.shard.to_string())
+        .collect();
+    (!numbers.is_empty()).then(|| numbers.join(", "))
+}
+
+/// Reports groups that have too few replicas, or whose members differ from the layout.
+fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Problems) {
     let is_changing = status
         .change
         .as_ref()
@@ -416,7 +437,8 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             "new nodes become voters automatically once they have caught up",
         );
     }
-    if let Some(differing) = shards(&differs).filter(|_| !is_changing) {
+
+    if let Some(differing) = list_shards(status, &differs).filter(|_| !is_changing) {
         problems.add(
             Kind::LayoutDiffers,
             Degraded,

@@ -81,6 +81,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     let in_state = |state: NodeState| -> BTreeSet<NodeId> {
         cluster.present().filter(|node| state_of(node) == state).map(|node| node.id).collect()
     };
+
     if in_state(NodeState::Draining).contains(&me) {
         return Ok(());
     }
@@ -88,11 +89,13 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     if !active.contains(&me) {
         return Err("this node is joining the cluster".to_owned());
     }
+
     let holders = cluster.layout()?.nodes();
     let before = cluster.changing().and_then(|change| change.before.as_ref());
     let held_before = |node: NodeId| {
         before.is_some_and(|layout| layout.shards.iter().any(|shard| shard.voters.contains(&node)))
     };
+
     // A rebalance gives a replacement some replicas, but leaves the rest with the lost node.
     for old in predecessors(&cluster, me) {
         if holders.contains(&old) {
@@ -108,6 +111,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
             ));
         }
     }
+
     if !holders.contains(&me) {
         let has_lost_nodes = cluster
             .nodes
@@ -116,6 +120,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
         if has_lost_nodes && holders.len() < PlacementPolicy::default().replicas {
             return Err("this node has no replicas yet, and the shards have too few".to_owned());
         }
+
         let reached = api.owners.others();
         let lost: Vec<NodeId> =
             holders.into_iter().filter(|node| !reached.contains(node)).collect();
@@ -128,6 +133,7 @@ fn holds_its_replicas(api: &ApiContext) -> Result<(), String> {
     } else if before.is_some() && !held_before(me) {
         return Err("this node is receiving its replicas".to_owned());
     }
+
     let catalog = api.catalog.group().members();
     let lacks_voters =
         catalog.voters.intersection(&active).count() < changes::catalog_voters(active.len());

@@ -12,6 +12,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
     let Some(restored) = &state.restored_consent else {
         return Vec::new();
     };
+
     let mut found = Vec::new();
     let mut add = |noun: &str, name: &str, workspace: &str, note: &str, verb: &str| {
         if state.workspaces.get(workspace).is_none_or(|w| w.deleted_at.is_none()) {
@@ -23,12 +24,14 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
             found.push(Kind::PausedAfterRestore.notice(text, advice));
         }
     };
+
     for one in state.broadcasts.all() {
         if one.state() == BroadcastState::Paused && one.created_at.max(one.resumed_at) < restored.at
         {
             add("broadcast", &one.name, &one.workspace, &one.note, "resume");
         }
     }
+
     for one in state.batches.in_state(BatchState::Paused) {
         if one.created_at < restored.at
             && batches::enrolment(one).is_none_or(|e| e.broadcast.is_empty())
@@ -36,6 +39,7 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
             add("batch", &one.number.to_string(), &one.workspace, &one.note, "resume");
         }
     }
+
     let is_resending = state.cluster.is_suspended() || state.sending.holds_timers();
     for one in state.journeys.values().filter(|journey| !journey.deleted) {
         if one.entries_wait && (is_resending || one.state_position <= restored.catalog_start) {
@@ -45,11 +49,13 @@ pub(super) fn paused(state: &CatalogState) -> Vec<HealthProblem> {
             add("journey", &one.journey, &one.workspace, note, "activate");
         }
     }
+
     for one in state.event_streams.all() {
         if one.paused && one.revision <= restored.catalog_start {
             add("stream", &one.name, &one.workspace, "", "resume");
         }
     }
+
     found.extend(state.cluster.undecided().map(undecided));
     found
 }

@@ -20,6 +20,7 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
         let at = newest.entry((token.principal, token.name.as_str())).or_default();
         *at = token.created_at.max(*at);
     }
+
     let warn = |token: &Credential| {
         let expires_at =
             token.expires_at.filter(|at| (now - WARNING..now + WARNING).contains(at))?;
@@ -29,10 +30,12 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
             EVERYWHERE => "--cluster".to_owned(),
             workspace => format!("--workspace {workspace}"),
         };
+
         let successor_at = *newest.get(&(token.principal, token.name.as_str()))?;
         if successor_at > used_at.max(token.created_at) {
             return None;
         }
+
         let id = &token.id;
         let account = &principal.name;
         let verb = if expires_at <= now { "expired" } else { "expires" };
@@ -51,6 +54,7 @@ pub(super) fn expiring(access: &AccessState, now: i64) -> Vec<HealthProblem> {
             format!("{advice}, or revoke it if it is no longer needed"),
         ))
     };
+
     access.credentials().filter_map(|token| warn(token)).collect()
 }
 
@@ -68,6 +72,7 @@ mod tests {
             last_used_at: used.map(|day| day * DAY),
             ..Default::default()
         };
+
         // The days on which the token and its successor of day 80 were last used, the current day,
         // and the number of warnings.
         for (old, new, today, expected) in [

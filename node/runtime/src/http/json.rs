@@ -78,12 +78,14 @@ async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
         let code = StatusCode::METHOD_NOT_ALLOWED;
         return (code, [(header::ALLOW, "POST")], error::response(&status)).into_response();
     }
+
     // The RPC checks this too, but a stranger's body should not be read at all.
     let rule = operation.rule;
     let path = operation.grpc_path;
     if let Err(status) = admit_identity(&json.api, rule, path, &parts.headers, &parts.extensions) {
         return error::response(&status);
     }
+
     let body = match Limited::new(body, BODY_BYTES).collect().await {
         Ok(body) => body.to_bytes(),
         Err(error) if error.is::<LengthLimitError>() => {
@@ -93,6 +95,7 @@ async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
         }
         Err(error) => return error::response(&errors::invalid_field("body", error.to_string())),
     };
+
     let response = transcode(json.services.clone(), operation, parts, body).await;
     response.unwrap_or_else(|status| error::response(&status))
 }
@@ -105,9 +108,11 @@ async fn transcode(
 ) -> Result<Response, Status> {
     let input = operation.method.input();
     let message = convert(body, move |json| request::to_protobuf(input, json)).await?;
+
     let Ok(response) = services.oneshot(grpc_request(operation, parts, &message)?).await;
     let (head, body) = response.into_parts();
     let body = body.collect().await.map_err(internal)?;
+
     // An error arrives in the headers, and success in the trailers.
     let status = Status::from_header_map(&head.headers)
         .or_else(|| Status::from_header_map(body.trailers()?))
@@ -115,6 +120,7 @@ async fn transcode(
     if status.code() != Code::Ok {
         return Err(status);
     }
+
     let output = operation.method.output();
     let json = convert(body.to_bytes(), move |frame| {
         let message = frame.get(FRAME_HEADER_BYTES..).unwrap_or_default();

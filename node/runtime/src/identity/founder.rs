@@ -66,6 +66,7 @@ impl Founder {
     async fn look_around(&self, seeds: &[(String, impl Connection)]) -> Result<(), Obstacle> {
         let answers =
             futures::future::join_all(seeds.iter().map(|(_, channel)| who_is(channel))).await;
+
         let mut found = Ok(());
         for ((address, _), answer) in seeds.iter().zip(answers) {
             let why = match answer {
@@ -88,6 +89,7 @@ impl Founder {
             };
             return Err(Obstacle::Cluster(why));
         }
+
         match &*self.called.lock() {
             (Some(at), from) if at.elapsed() < LISTEN_FOR * 2 => Err(Obstacle::Cluster(format!(
                 "a running cluster expects one of its nodes at this address; if this node has lost its disk, start it \

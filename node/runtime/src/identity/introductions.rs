@@ -165,6 +165,7 @@ impl Introductions {
         if self.seen.lock().removed.contains(&other.node) {
             return Some(join::removed(other.node));
         }
+
         let own = self.own();
         let is_elder = other.uptime_ms > own.uptime_ms;
         if other.node == self.me {
@@ -173,6 +174,7 @@ impl Introductions {
             }
             return None;
         }
+
         if let Err(why) = level::admit(level::supported_by(other.level), self.env.required_level())
         {
             tracing::warn!(
@@ -182,6 +184,7 @@ impl Introductions {
             );
             return Some(why);
         }
+
         let seen = start_of(&own.known, other.node);
         let twin = match seen {
             Some(seen) if seen.id != start.id && seen.peer != start.peer => {
@@ -191,6 +194,7 @@ impl Introductions {
         };
         let is_sound =
             twin.is_none() && seen.is_none_or(|seen| peers_file::continues(&other.starts, seen));
+
         match self.objection_of(other, &own) {
             // Copies that meet each other first disagree with the live nodes about their starts.
             // The live nodes have run for longer, so they win.

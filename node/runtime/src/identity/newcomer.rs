@@ -69,9 +69,11 @@ pub(crate) async fn settle(
              peer address of one of its nodes"
         )));
     }
+
     if seeds.is_empty() && !config.may_be_known() {
         return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
     }
+
     let (inits, mut asked) = mpsc::channel(1);
     // Real processes get random IDs. Simulations number theirs.
     #[allow(clippy::disallowed_methods)]
@@ -82,6 +84,7 @@ pub(crate) async fn settle(
         // `systemctl start` must return before anyone can run `cluster init`.
         crate::service_manager::ready("Waiting to join a cluster, or for `sojourn cluster init`");
     }
+
     let mut request = me.request(new.join_token()?);
     let mut until = Instant::now() + JOIN_WITHIN;
     let mut reported = String::new();
@@ -103,6 +106,7 @@ pub(crate) async fn settle(
                 Err(Obstacle::Cluster(_)) => {}
             }
         }
+
         let joined = match join::join(seeds, &request).await {
             // An interrupted start was given an ID that has expired since. It has no data to lose.
             Err(error) if error.is_removal() => {
@@ -123,6 +127,7 @@ pub(crate) async fn settle(
             }
             Err(not_joined) => not_joined,
         };
+
         if awaits_cluster {
             until = Instant::now() + JOIN_WITHIN;
         } else if Instant::now() > until {
@@ -138,6 +143,7 @@ pub(crate) async fn settle(
             );
             reported = why;
         }
+
         let Ok(Some((init, answer))) = tokio::time::timeout(PAUSE, asked.recv()).await else {
             continue;
         };
@@ -147,32 +153,39 @@ pub(crate) async fn settle(
             drop(answer.send(Err(with_reason(Code::FailedPrecondition, "refused", why))));
             continue;
         }
-        let refusal = match this.founder.may_begin(seeds).await {
-            Ok(()) => {
-                if init.secure {
-                    first_start::request_guard(new.dir())?;
-                }
-                let folder = new.begin(None, 1, NEWEST_LEVEL)?;
-                let begun = v1::InitResponse {
-                    cluster: folder.cluster.clone(),
-                    shards: config.cluster.shards.into(),
-                    guarded: init.secure || config.access.enabled,
-                };
-                drop(answer.send(Ok(begun)));
-                return Ok((folder, None));
-            }
-            Err(Obstacle::Cluster(why)) => with_reason(
-                Code::FailedPrecondition,
-                "refused",
-                format!("cannot create a cluster: {why}"),
-            ),
-            Err(Obstacle::Unknown(why)) => {
-                let text =
-                    format!("cannot create a cluster until all nodes in --join are running: {why}");
-                with_reason(Code::Unavailable, "waiting", text)
-            }
+
+        if let Err(obstacle) = this.founder.may_begin(seeds).await {
+            drop(answer.send(Err(init_error(obstacle))));
+            continue;
+        }
+
+        if init.secure {
+            first_start::request_guard(new.dir())?;
+        }
+        let folder = new.begin(None, 1, NEWEST_LEVEL)?;
+        let response = v1::InitResponse {
+            cluster: folder.cluster.clone(),
+            shards: config.cluster.shards.into(),
+            guarded: init.secure || config.access.enabled,
         };
-        drop(answer.send(Err(refusal)));
+        drop(answer.send(Ok(response)));
+        return Ok((folder, None));
+    }
+}
+
+/// The error that `sojourn cluster init` returns when this node may not create a cluster.
+fn init_error(obstacle: Obstacle) -> Status {
+    match obstacle {
+        Obstacle::Cluster(why) => with_reason(
+            Code::FailedPrecondition,
+            "refused",
+            format!("cannot create a cluster: {why}"),
+        ),
+        Obstacle::Unknown(why) => {
+            let text =
+                format!("cannot create a cluster until all nodes in --join are running: {why}");
+            with_reason(Code::Unavailable, "waiting", text)
+        }
     }
 }
 
@@ -207,8 +220,8 @@ impl Newcomer {
         let routes = Routes::from(axum::Router::new().fallback(others));
         transport.serve_only(routes.add_service(IdentityServer::new(self.clone())));
         let settled = CancellationToken::new();
-        let routes = Routes::from(axum::Router::new().fallback(async || waits()));
-        let routes = routes.add_service(v1::setup_server::SetupServer::new(self.clone()));
+        let routes = Routes::from(axum::Router::new().fallback(async || waits()))
+            .add_service(v1::setup_server::SetupServer::new(self.clone()));
         let server = tonic::transport::Server::builder().layer(grpc.admission).add_routes(routes);
         let closing = settled.clone().cancelled_owned();
         tokio::spawn(server.serve_with_incoming_shutdown(grpc.incoming, closing));

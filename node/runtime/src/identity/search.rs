@@ -93,8 +93,10 @@ impl Search {
                 tokio::join!(this.refuse(why, forever), asking.count());
                 return;
             }
+
             let candidates = self.candidates();
             asked.retain(|address, _| candidates.contains_key(address));
+
             let mut pause = EVERY;
             for (address, candidate) in candidates {
                 let channel = match asked.get(&address) {
@@ -111,6 +113,7 @@ impl Search {
                     asking.push(self.ask(address, channel, candidate.expected));
                 }
             }
+
             tokio::select! {
                 Some(address) = asking.next() => {
                     asked.entry(address).and_modify(|(_, at)| *at = Some(Instant::now()));
@@ -127,6 +130,7 @@ impl Search {
         let mut members: Vec<(NodeId, String)> =
             known.filter_map(|known| Some((known.node, known.start?.peer))).collect();
         members.extend(this.env.addresses());
+
         let listed = self.catalog.get().map(|catalog| catalog.nodes());
         let mut seen = this.seen.lock();
         for (node, address) in listed.unwrap_or_default() {
@@ -138,9 +142,11 @@ impl Search {
         }
         members.extend(seen.hints.clone());
         members.retain(|(node, _)| *node != this.me && !seen.removed.contains(node));
+
         let found = |node: &NodeId| seen.met.get(node).filter(|_| !seen.lost.contains(node));
         let every = |is_missing| if is_missing { MISSING_EVERY } else { EVERY };
         let any_missing = members.iter().any(|(node, _)| found(node).is_none());
+
         let mut candidates = BTreeMap::new();
         for seed in &self.seeds {
             candidates.insert(seed.clone(), Candidate { expected: 0, every: every(any_missing) });

@@ -117,6 +117,7 @@ mod tests {
             ("10.0.0.1", &["203.0.113.7, unknown"], "10.0.0.1"),
             ("10.0.0.1", &["10.0.0.3, 10.0.0.2"], "10.0.0.3"),
         ];
+
         for (peer, lines, expected) in cases {
             let mut headers = HeaderMap::new();
             for line in lines {
@@ -125,6 +126,7 @@ mod tests {
             let client = proxies.client(peer.parse().unwrap(), &headers);
             assert_eq!(client.to_string(), expected, "{peer} {lines:?}");
         }
+
         for invalid in ["proxy.example", "10.0.0.0/33", "0.0.0.0/0", "::/0", ""] {
             assert!(TrustedProxies::parse(&[invalid.to_owned()]).is_err());
         }

@@ -29,6 +29,7 @@ pub(super) fn exposed_address(listen: &Listen) -> Option<SocketAddr> {
 pub fn obstacles(config: &Config) -> Vec<String> {
     let listen = &config.listen;
     let mut found = Vec::new();
+
     if let Some(address) = exposed_address(listen)
         && listen.tls.is_none()
         && !listen.plain
@@ -37,6 +38,7 @@ pub fn obstacles(config: &Config) -> Vec<String> {
             "clients can reach {address} without TLS (set listen.tls, or listen.plain = true if a proxy terminates TLS)"
         ));
     }
+
     if let Some(address) = listen.public.filter(|address| is_exposed(*address))
         && !listen.public_has_tls()
         && !listen.public_allows_plain()
@@ -46,6 +48,7 @@ pub fn obstacles(config: &Config) -> Vec<String> {
              terminates TLS)"
         ));
     }
+
     if is_exposed(listen.peer) && listen.peer_tls.is_none() && !listen.peer_plain {
         found.push(format!(
             "the peer port {} has no TLS, so anyone who can reach it has full control (set listen.peer_tls, or \
@@ -53,6 +56,7 @@ pub fn obstacles(config: &Config) -> Vec<String> {
             listen.peer
         ));
     }
+
     found
 }
 

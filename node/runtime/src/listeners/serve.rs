@@ -109,6 +109,7 @@ async fn respond(
     };
     let has_tls = connection.tls;
     request.extensions_mut().insert(connection);
+
     // HTTP/2 carries the host in the URI instead.
     let authority = request.uri().authority();
     if let Some(Ok(host)) = authority.map(|authority| HeaderValue::from_str(authority.as_str())) {
@@ -116,7 +117,9 @@ async fn respond(
     }
     let host = request.headers().get(header::HOST);
     let is_local = has_tls && host.is_some_and(|host| host.to_str().is_ok_and(is_localhost));
+
     let mut response = pages.oneshot(request).await.unwrap_or_else(|never| match never {});
+
     let headers = response.headers_mut();
     let kind = headers.get(header::CONTENT_TYPE);
     if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {

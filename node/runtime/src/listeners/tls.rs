@@ -62,6 +62,7 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
     let (chain, key) = reader.identity(&files.cert, &files.key)?;
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
+
     let verifier = match &files.client_ca {
         None => WebPkiClientVerifier::no_client_auth(),
         Some(path) => {
@@ -83,6 +84,7 @@ fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Resul
                 .map_err(|e| format!("the CA certificate {} cannot be used: {e}", path.display()))?
         }
     };
+
     let unusable = |e: rustls::Error| {
         format!(
             "the certificate {} cannot be used with the private key {}: {e}",

@@ -93,11 +93,13 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
     let mut lacked = None;
     let mut grace = replacement::Grace::default();
     let patience = Duration::from_secs(config.replace_after_seconds);
+
     loop {
         tokio::select! {
             _ = look.tick() => {}
             () = membership.stopping.cancelled() => return,
         }
+
         let cluster = membership.topology.cluster();
         let present: Vec<NodeId> = cluster.present().map(|n| n.id).collect();
         if members.0 != present {
@@ -106,12 +108,14 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         let lost: BTreeSet<NodeId> = away(&membership).into_keys().collect();
         spared.look(&cluster, &lost);
         let in_grace = grace.applies(&cluster, &lost, patience, Instant::now());
+
         let Some(since) = owner_since.of(&membership) else {
             continue;
         };
         if cluster.changing().is_some() {
             continue;
         }
+
         let settled = members.1.elapsed() > SETTLE;
         let is_overdue = |lost: Instant| !in_grace && lost.max(since).elapsed() > patience;
         let remove = to_remove(&membership, &cluster, &spared, is_overdue);
@@ -132,11 +136,13 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         } else {
             continue;
         };
+
         let now = Tried { wanted: wanted.clone(), position: cluster.position, away: lost };
         let again = |(last, at): &(Tried, Instant)| *last != now || at.elapsed() > ANYWAY;
         if !tried.as_ref().is_none_or(again) {
             continue;
         }
+
         let begun = begin(&membership, cluster, wanted).await;
         tried = Some((now, Instant::now()));
         match begun {
@@ -232,11 +238,13 @@ async fn begin(
         Wanted::Heal => (Vec::new(), "shards have too few members".to_owned()),
         Wanted::Spread => (Vec::new(), "a node has joined".to_owned()),
     };
+
     let away = away(membership);
     let voters = membership.catalog.group().members().voters;
     let position = cluster.position;
     let id = change_id();
     let asked = wishes.clone();
+
     // Planning is slow with many shards, so it runs on another thread, on a snapshot.
     let planned =
         tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters))
@@ -246,6 +254,7 @@ async fn begin(
     if planned.is_empty() {
         return Ok(());
     }
+
     let moves = planned.plan.moves.len();
     let change = planned.begin(id.clone(), wishes, ACTOR.to_owned(), reason.clone());
     let begun = membership.catalog.change_cluster(ACTOR, WITHIN, |cluster| {

@@ -55,12 +55,14 @@ pub async fn as_it_is(
                 .collect()
         })
         .unwrap_or_default();
+
     let settling = moving.into_iter().map(|shard| {
         let id = &id;
         async move { (shard, settle(membership, id, shard, until).await) }
     });
-    let settled = futures::stream::iter(settling).buffer_unordered(AT_ONCE);
-    let mut settled: BTreeMap<u16, Result<BTreeSet<NodeId>, String>> = settled.collect().await;
+    let mut settled: BTreeMap<u16, Result<BTreeSet<NodeId>, String>> =
+        futures::stream::iter(settling).buffer_unordered(AT_ONCE).collect().await;
+
     let mut unasked = Vec::new();
     let mut shards = Vec::new();
     for number in 0..now.shards() {
@@ -88,10 +90,12 @@ pub async fn as_it_is(
                 (both.iter().copied().collect(), both)
             }
         };
+
         let mut named: Vec<NodeId> = both.iter().filter(|n| voters.contains(n)).copied().collect();
         named.extend(voters.iter().filter(|n| !both.contains(n)));
         shards.push(named);
     }
+
     let layout = now.follow(now.version() + 1, shards).map_err(|e| e.to_string())?;
     Ok(AsItIs { layout: layout_to_stored(&layout), from: cluster.position, unasked })
 }
@@ -110,6 +114,7 @@ async fn settle(
             Err(_) => Err("timed out".to_owned()),
         }
     };
+
     loop {
         let tried = match truth(membership, shard).await {
             Err(why) => Err(why),

@@ -59,10 +59,12 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     let cluster = membership.topology.cluster();
     let until = Instant::now() + STEP_WITHIN;
     let text = |e: sojourn_cluster::MemberError| e.to_string();
+
     if members.changing {
         group.change_voters(members.voters, until).await.map_err(text)?;
         return Err("its voters were being changed".into());
     }
+
     let present: BTreeSet<NodeId> = cluster.present().map(|n| n.id).collect();
     if let Some(node) = members.learners.iter().find(|n| !present.contains(n)) {
         group.remove_learner(*node, until).await.map_err(text)?;
@@ -74,6 +76,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         group.add_learner(*node, until).await.map_err(text)?;
         return Err("added a learner".into());
     }
+
     let heard = membership.topology.heard();
     let reached =
         |id: &NodeId| *id == membership.me || heard.get(id).is_some_and(|h| h.why.is_none());
@@ -87,12 +90,14 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     if wanted.is_empty() || wanted == members.voters {
         return Ok(());
     }
+
     if let Some(node) = wanted.iter().find(|id| !reached(id) && !members.voters.contains(id)) {
         return Err(format!("node {node} should be a voter but cannot be reached"));
     }
     for node in wanted.iter().filter(|id| !members.voters.contains(id)) {
         group.caught_up(*node, until).await.map_err(text)?;
     }
+
     if !wanted.contains(&membership.me) {
         let mut heirs = wanted.iter().filter(|id| members.voters.contains(id));
         if let Some(heir) = heirs.find(|id| takes_over(heard.get(id))) {
@@ -103,6 +108,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
                 .map_err(|e| e.to_string())?;
             return Ok(());
         }
+
         let both: BTreeSet<NodeId> = wanted.iter().copied().chain([membership.me]).collect();
         if both.is_subset(&members.voters) {
             return Err(format!(
@@ -112,6 +118,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         group.change_voters(both, until).await.map_err(text)?;
         return Err("the next owner is now a voter".into());
     }
+
     tracing::info!(voters = ?wanted, "changing the catalog's voters");
     group.change_voters(wanted, until).await.map_err(text)?;
     // A former voter stays as a learner.

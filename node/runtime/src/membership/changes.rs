@@ -79,6 +79,7 @@ impl Planned {
             Some(Kind::RemoveUnused(node)) => v1::Wish { wish: Some(Kind::Remove(node)) },
             _ => wish,
         });
+
         stored::BeginChange {
             change: Some(stored::ClusterChange {
                 id,
@@ -114,6 +115,7 @@ fn wished(
                 );
             }
         };
+
         let known = cluster.nodes.get(&node).filter(|n| state_of(n) != v1::NodeState::Removed);
         let Some(known) = known else {
             // An operator who replaces a disk and then removes the old ID may find that the cluster
@@ -133,6 +135,7 @@ fn wished(
             let present = names.nodes(cluster.present().map(|n| n.id));
             return Err(format!("{why}; the cluster has {present}"));
         };
+
         if state_of(known) == v1::NodeState::Joining && state != v1::NodeState::Removed {
             return Err(format!(
                 "{} is still joining: wait until it is active, or remove it",
@@ -146,6 +149,7 @@ fn wished(
             ));
         }
     }
+
     Ok(wished)
 }
 
@@ -167,6 +171,7 @@ pub fn plan(
     if let Some(why) = is_used(&names, &before, wishes, away) {
         return Err(why);
     }
+
     let nodes: Vec<PlanNode> = cluster
         .nodes
         .values()
@@ -187,6 +192,7 @@ pub fn plan(
     let plan = planner::plan(&before, &nodes, PlacementPolicy::default())
         .and_then(Plan::whole)
         .map_err(|error| explain(&names, &error))?;
+
     if let Some(why) = has_no_majority(&names, &before, &plan.moves, away) {
         return Err(why);
     }
@@ -199,6 +205,7 @@ pub fn plan(
             names.node(node)
         ));
     }
+
     let nodes = wished
         .into_iter()
         .filter(|(node, state)| cluster.nodes.get(node).is_some_and(|n| state_of(n) != *state))

@@ -62,6 +62,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
         let now = cluster.borrow_and_update().clone();
         role.borrow_and_update();
         let running = now.changing().is_some_and(|c| change_state(c) == v1::ChangeState::Running);
+
         let work = async {
             if membership.owns_catalog() && running {
                 carry_out(&membership, &now).await;
@@ -69,12 +70,14 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 std::future::pending::<()>().await;
             }
         };
+
         // Recording a step changes the catalog too, so restart the work only if the change's ID or
         // state differs.
         let id = now.change.as_ref().map(|c| (c.id.clone(), c.state));
         let mut others = membership.catalog.cluster();
         let other =
             others.wait_for(|new| new.change.as_ref().map(|c| (c.id.clone(), c.state)) != id);
+
         tokio::select! {
             () = work => {}
             changed = other => if changed.is_err() { return },
@@ -106,9 +109,9 @@ struct Carrying<'a> {
 /// Moves the remaining shards, and then ends the change. A blocked shard does not hold up the
 /// others.
 async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
-    let (Some(change), Ok(layout)) = (&cluster.change, cluster.layout()) else {
-        return;
-    };
+    let Some(change) = &cluster.change else { return };
+    let Ok(layout) = cluster.layout() else { return };
+
     let carrying = Carrying { membership, id: &change.id, note: Mutex::new(change.note.clone()) };
     let mut left: VecDeque<Moving> = change
         .shards
@@ -124,6 +127,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
             after: Instant::now(),
         })
         .collect();
+
     let mut waiting: BTreeMap<u16, NodeId> = BTreeMap::new();
     let mut moving = FuturesUnordered::new();
     loop {
@@ -136,6 +140,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
         if moving.is_empty() && left.is_empty() {
             break;
         }
+
         let after = left.front().filter(|_| moving.len() < AT_ONCE).map(|m| m.after);
         tokio::select! {
             Some((mut moved, waits)) = moving.next() => {
@@ -161,6 +166,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
         }
         carrying.note(&waiting).await;
     }
+
     end(membership, &change.id).await;
 }
 
@@ -246,6 +252,7 @@ impl Carrying<'_> {
         let membership = self.membership;
         let shard = moving.shard;
         let now = |why: String| (Waits::from(why), None);
+
         let truth = truth(membership, shard).await.map_err(now)?;
         let around = Around::of(membership, shard, &truth);
         // An unreachable node may have fallen behind again.
@@ -258,6 +265,7 @@ impl Carrying<'_> {
             }
             Next::Take(step) => step,
         };
+
         let name = describe(&step);
         if moving.recorded != name {
             let begun = stored::ChangeStep {
@@ -268,6 +276,7 @@ impl Carrying<'_> {
             self.record(Some(Progress::Begun(begun))).await.map_err(now)?;
             moving.recorded = name;
         }
+
         let awaited = match step {
             Step::AwaitCaughtUp(node) => Some(node),
             _ => None,
@@ -277,10 +286,13 @@ impl Carrying<'_> {
             // waiting for a learner changes nothing, so it may end early
             Some(node) = lost(membership, awaited) => Err(format!("node {node} cannot be reached")),
         };
-        if let (Ok(()), Some(node)) = (&taken, awaited) {
+        if taken.is_ok()
+            && let Some(node) = awaited
+        {
             taken = has_history(membership, node, shard).await;
             moving.caught_up.extend(taken.is_ok().then_some(node));
         }
+
         taken.map(|()| false).map_err(|why| {
             // The shard keeps its turn, because its owner holds new messages only briefly between
             // two tries.
@@ -390,6 +402,7 @@ pub async fn take(
         change: change.to_owned(),
         cancelling,
     };
+
     let answer = if owner == membership.me {
         own_groups::take_step(membership, request).await
     } else {
@@ -401,6 +414,7 @@ pub async fn take(
             .map_err(|e| format!("{name}: {}", e.message()))?
             .into_inner()
     };
+
     if answer.not_owner {
         return Err(format!("{name}: {} no longer owns it", membership.node_label(owner)));
     }
@@ -440,6 +454,7 @@ async fn end(membership: &ClusterContext, id: &str) {
         tokio::time::sleep(AGAIN).await;
         return;
     }
+
     let ended = membership.catalog.change_cluster("", RECORD_WITHIN, |cluster| {
         let Some(change) = cluster.changing().filter(|c| c.id == id) else {
             return Ok(None);
@@ -455,6 +470,7 @@ async fn end(membership: &ClusterContext, id: &str) {
             ..Default::default()
         })))
     });
+
     match ended.await {
         Ok(_) => tracing::info!(change = id, "the change has ended"),
         Err(error) => {

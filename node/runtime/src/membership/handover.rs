@@ -98,6 +98,7 @@ pub async fn transfer(
     if to == membership.me || !group.members().voters.contains(&to) {
         return group.transfer_to(to, until).await;
     }
+
     // Sending continues while the target is too far behind to take over.
     while *shard.open().borrow() && !group.is_near(to) {
         if timeout_at(until - SETTLE_WITHIN, sleep(POLL)).await.is_err() {
@@ -108,11 +109,13 @@ pub async fn transfer(
             return Err(TransferError::Late { why });
         }
     }
+
     let (hold, since) = membership.handover.hold(shard);
     // The transfer itself needs some of the time.
     let now = Instant::now();
     let within = SETTLE_WITHIN.min(until.saturating_duration_since(now) * 3 / 4);
     let is_settled = hold.settled(now + within).await;
+
     let may_wait = since.elapsed() < CHANGE_WAITS;
     let outcome = if !is_settled && will_retry && may_wait {
         let why = STILL_SENDING.to_owned();
@@ -123,6 +126,7 @@ pub async fn transfer(
         }
         group.transfer_to(to, until).await
     };
+
     if may_wait {
         linger(membership, hold);
     }

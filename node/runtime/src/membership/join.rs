@@ -38,6 +38,7 @@ pub async fn join(
 ) -> Result<Result<wire::JoinResponse, NotJoined>, NodeError> {
     let mut answers = Vec::new();
     let mut awaits_cluster = false;
+
     for (address, channel) in seeds {
         let mut client = NodesClient::new(channel.clone());
         let why = match tokio::time::timeout(TRY_WITHIN, client.join(request.clone())).await {
@@ -63,6 +64,7 @@ pub async fn join(
         };
         answers.push(format!("{address}: {why}"));
     }
+
     Ok(Err(NotJoined { why: answers.join("; "), awaits_cluster }))
 }
 
@@ -79,6 +81,7 @@ pub async fn announce(
             .into_iter()
             .filter(|(node, _)| *node != request.node)
             .filter_map(|(node, address)| Some((address, transport.channel(node).ok()?)));
+
         let mut last = String::from("no other node is known");
         for (address, channel) in members.chain(seeds.iter().cloned()) {
             let mut client = NodesClient::new(channel);
@@ -95,6 +98,7 @@ pub async fn announce(
                 }
             }
         }
+
         if !reported {
             reported = true;
             tracing::warn!(last, "no node has recorded this node's address yet; retrying");
@@ -126,6 +130,7 @@ pub fn announced(
         joined_at: 0,
         token: bytes::Bytes::new(),
     };
+
     let Some(known) = cluster.nodes.get(&request.node) else {
         if cluster.last_node == 0 {
             return Ok(Some(Change::UpdateNode(update)));
@@ -135,6 +140,7 @@ pub fn announced(
     if state_of(known) == v1::NodeState::Removed {
         return Err(removed(request.node));
     }
+
     let same = stored::CatalogNode {
         state: match state_of(known) {
             v1::NodeState::Joining => update.state,

@@ -26,9 +26,11 @@ pub async fn run(membership: Arc<ClusterContext>) {
     let mut look = tokio::time::interval(LOOK);
     look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut may_own = membership.may_own.clone();
+
     loop {
         version.borrow_and_update();
         may_own.mark_unchanged();
+
         if is_only_slow(&membership) {
             // It still serves, so its running attempts have time to finish.
             tokio::select! {
@@ -38,6 +40,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
         } else if !membership.is_fit_to_own() {
             leave(&membership, WITHIN).await;
         }
+
         left_alone.retain(|_, until| *until > Instant::now());
         if let Some((replica, heir)) = misplaced(&membership, &left_alone) {
             let shard = replica.number;
@@ -52,6 +55,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 left_alone.insert(shard, Instant::now() + BUSY_PAUSE);
                 continue;
             }
+
             match group.transfer_to(heir, Instant::now() + WITHIN).await {
                 Ok(()) => tracing::info!(
                     shard,
@@ -66,6 +70,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
             linger(&membership, Arc::new(hold));
             continue;
         }
+
         tokio::select! {
             changed = version.changed() => if changed.is_err() { return },
             changed = may_own.changed() => if changed.is_err() { return },
@@ -149,11 +154,13 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
     // in the meantime.
     let at_once = if membership.fitness().is_impaired() { shards.len() } else { 4 };
     let turns = Arc::new(tokio::sync::Semaphore::new(at_once));
+
     for shard in &shards {
         // A shard that has to stay here keeps sending.
         if heirs(membership, &shard.group).is_empty() {
             continue;
         }
+
         let membership = membership.clone();
         let group = shard.group.clone();
         let turns = turns.clone();
@@ -171,8 +178,10 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
         });
     }
     while leaving.join_next().await.is_some() {}
+
     let _notices = membership.handover.hold_notices(until - within / 2).await;
     hand_over(membership, membership.catalog.group(), until).await;
+
     let owned = |group: &Group| {
         matches!(&*group.role().borrow(), Role::Owner { .. })
             && !heirs(membership, group).is_empty()

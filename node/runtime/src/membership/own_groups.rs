@@ -26,11 +26,13 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
         Role::Follower { leader } => ("follower", String::new(), leader.unwrap_or(0), 0),
         Role::Closed { reason } => ("closed", reason, 0, 0),
     };
+
     let figures = group.figures();
     let members = group.members();
     let applied = figures.applied_index.unwrap_or(0);
     // A membership entry that has not been applied may still be rolled back.
     let settled = members.at.is_none_or(|at| at.index <= applied);
+
     wire::GroupStatus {
         group: group.id().0,
         role: role.to_owned(),
@@ -53,31 +55,12 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
 pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
     let peer_tls = membership.transport.figures().tls;
     let tls = membership.listeners.tls_figures(peer_tls).unwrap_or_default();
+
     let mut warnings = membership.search.warnings();
     warnings.extend(tls.refused);
-    warnings.extend(super::clocks::warning(membership));
-    let failed =
-        membership.shards.all().iter().find_map(|shard| shard.group.figures().checkpoint_failed);
-    warnings.extend(failed.map(|why| format!("checkpoints are failing: {why}")));
-    for (name, workspace) in &membership.catalog.newest().workspaces {
-        warnings.extend(workspace.unreadable().iter().map(|journey| {
-            let why = journey.unreadable_message();
-            format!("it rejects signals in workspace {name}: {why}")
-        }));
-    }
+    warnings.extend(operational_warnings(membership));
+
     let shards = membership.shards.all();
-    let stuck = shards.iter().map(|shard| shard.context.merges.stuck(MERGE_STUCK));
-    if let stuck @ 1.. = stuck.sum::<usize>() {
-        warnings.push(format!(
-            "{stuck} of its customers have waited more than {} s for a merge, and accept no signals until it \
-             finishes; restore the shards that have no owner",
-            MERGE_STUCK.as_secs()
-        ));
-    }
-    let catalog = &membership.catalog;
-    warnings.extend(key_problem(catalog.secret_keys(), &catalog.state()));
-    warnings.extend(membership.backup_failure.lock().clone());
-    warnings.extend(membership.consent_log_failures.lock().clone());
     wire::StatusResponse {
         node: membership.me,
         groups: statuses(membership),
@@ -110,6 +93,37 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         replica_failures: replica_failures(membership),
         relay: membership.actions.relays.real().map(|relay| relay.state()),
     }
+}
+
+/// Warnings about this node's clock, checkpoints, journeys, merges, keys and backups.
+fn operational_warnings(membership: &ClusterContext) -> Vec<String> {
+    let mut warnings = Vec::from_iter(super::clocks::warning(membership));
+
+    let shards = membership.shards.all();
+    let failed = shards.iter().find_map(|shard| shard.group.figures().checkpoint_failed);
+    warnings.extend(failed.map(|why| format!("checkpoints are failing: {why}")));
+
+    for (name, workspace) in &membership.catalog.newest().workspaces {
+        warnings.extend(workspace.unreadable().iter().map(|journey| {
+            let why = journey.unreadable_message();
+            format!("it rejects signals in workspace {name}: {why}")
+        }));
+    }
+
+    let stuck: usize = shards.iter().map(|shard| shard.context.merges.stuck(MERGE_STUCK)).sum();
+    if stuck > 0 {
+        warnings.push(format!(
+            "{stuck} of its customers have waited more than {} s for a merge, and accept no signals until it \
+             finishes; restore the shards that have no owner",
+            MERGE_STUCK.as_secs()
+        ));
+    }
+
+    let catalog = &membership.catalog;
+    warnings.extend(key_problem(catalog.secret_keys(), &catalog.state()));
+    warnings.extend(membership.backup_failure.lock().clone());
+    warnings.extend(membership.consent_log_failures.lock().clone());
+    warnings
 }
 
 fn count_replicas(membership: &ClusterContext, trust: LogTrust) -> u32 {
@@ -168,6 +182,7 @@ pub async fn hash_at(
     let Some(shard) = u16::try_from(shard).ok().and_then(|n| membership.shards.local(n)) else {
         return why(format!("node {} has no replica of it", membership.me));
     };
+
     // The hash is ready once the entry is applied, unless a snapshot covered it, in which case
     // there is none.
     let mut applied = shard.group.applied();
@@ -178,6 +193,7 @@ pub async fn hash_at(
             shard.group.applied().borrow().map_or(0, |p| p.index)
         ));
     }
+
     let made = shard.machine.hashes.borrow();
     match made.iter().find(|(at, _)| *at == index) {
         Some((_, hash)) => {
@@ -224,6 +240,7 @@ pub async fn take_step(
     request: wire::StepRequest,
 ) -> wire::StepResponse {
     use wire::step_request::Step;
+
     let refused = |why: String| wire::StepResponse { refused: why, ..Default::default() };
     let shard = u16::try_from(request.shard).ok();
     let Some(shard) = shard.and_then(|n| membership.shards.local(n)) else {
@@ -238,6 +255,7 @@ pub async fn take_step(
     let Some(step) = request.step else {
         return refused("this version does not support the requested step".to_owned());
     };
+
     let group = &shard.group;
     let until = wait(request.within_ms);
     let changed = match step {
@@ -253,6 +271,7 @@ pub async fn take_step(
             return transferred(transfer.await);
         }
     };
+
     let mut answer = wire::StepResponse::default();
     match changed {
         Ok(at) => answer.index = at.index,

@@ -78,30 +78,9 @@ impl PeerApi {
             request.hops += 1;
             return owner.join(request).await;
         }
-        for (field, found) in [("peer", &request.peer), ("grpc", &request.grpc)] {
-            if found.is_empty() || found.len() > 512 || !found.contains(':') {
-                return Err(Status::invalid_argument(format!(
-                    "{field}: found {found:?}, expected host:port"
-                )));
-            }
-        }
-        if request.token.len() != 16 {
-            return Err(Status::invalid_argument(format!(
-                "token: found {} bytes, expected 16",
-                request.token.len()
-            )));
-        }
-        let format = membership.catalog.facts().map_or(0, |facts| facts.format);
-        if request.format < format {
-            return Err(Status::failed_precondition(format!(
-                "the node writes format {}, but the cluster has format {format}: join with the same version as the other nodes",
-                request.format
-            )));
-        }
-        if membership.catalog.access().guarded {
-            crate::listeners::rules::enforce(&request.obstacles)
-                .map_err(Status::failed_precondition)?;
-        }
+
+        validate_join(&membership, &request)?;
+
         let token = request.token.clone();
         let peer = request.peer.clone();
         let folder_level = membership.folder_level.clone();
@@ -117,6 +96,7 @@ impl PeerApi {
                     crate::limits::NODES
                 ));
             }
+
             Ok(Some(Change::AddNode(stored::CatalogNode {
                 id: cluster.last_node + 1,
                 name: request.name,
@@ -130,11 +110,16 @@ impl PeerApi {
             })))
         });
         let cluster = changed.await.map_err(errors::not_changed)?;
-        let node = cluster.nodes.values().find(|n| n.token == token);
-        let node = node.ok_or_else(|| Status::unavailable("the node was not added; try again"))?;
+
+        let node = cluster
+            .nodes
+            .values()
+            .find(|n| n.token == token)
+            .ok_or_else(|| Status::unavailable("the node was not added; try again"))?;
         if state_of(node) == v1::NodeState::Removed {
             return Err(Status::failed_precondition(join::removed(node.id)));
         }
+
         membership.transport.set_address(node.id, Some(peer));
         let until = Instant::now() + JOIN_WITHIN;
         let at = membership
@@ -144,6 +129,7 @@ impl PeerApi {
             .await
             .map_err(|e| Status::unavailable(e.to_string()))?;
         tracing::info!(node = node.id, peer = node.peer, "a node is joining");
+
         let members = cluster.present().map(|n| wire::Member { node: n.id, peer: n.peer.clone() });
         Ok(Response::new(wire::JoinResponse {
             cluster: membership.cluster.clone(),
@@ -263,7 +249,7 @@ impl PeerApi {
             Some(shard) => shard.group.read_index(until).await.ok(),
             None => None,
         };
-        let (Some(shard), Some(at)) = (shard, confirmed) else {
+        let Some((shard, at)) = shard.zip(confirmed) else {
             let not_owner = true;
             return Ok(Response::new(wire::MembersResponse { not_owner, ..Default::default() }));
         };
@@ -288,7 +274,7 @@ impl PeerApi {
             Some(shard) => shard.group.read_index(until).await.ok(),
             None => None,
         };
-        let (Some(shard), Some(_)) = (shard, confirmed) else {
+        let Some(shard) = shard.filter(|_| confirmed.is_some()) else {
             let not_owner = true;
             return Ok(Response::new(wire::CountersResponse { not_owner, ..Default::default() }));
         };
@@ -401,6 +387,36 @@ impl PeerApi {
         let answer = own_groups::propose_verify(&membership, request.into_inner().shard).await;
         Ok(Response::new(answer))
     }
+}
+
+/// Rejects a malformed join request, or one from a node that is incompatible with the cluster.
+fn validate_join(membership: &ClusterContext, request: &wire::JoinRequest) -> Result<(), Status> {
+    for (field, found) in [("peer", &request.peer), ("grpc", &request.grpc)] {
+        if found.is_empty() || found.len() > 512 || !found.contains(':') {
+            return Err(Status::invalid_argument(format!(
+                "{field}: found {found:?}, expected host:port"
+            )));
+        }
+    }
+    if request.token.len() != 16 {
+        return Err(Status::invalid_argument(format!(
+            "token: found {} bytes, expected 16",
+            request.token.len()
+        )));
+    }
+
+    let format = membership.catalog.facts().map_or(0, |facts| facts.format);
+    if request.format < format {
+        return Err(Status::failed_precondition(format!(
+            "the node writes format {}, but the cluster has format {format}: join with the same version as the other nodes",
+            request.format
+        )));
+    }
+    if membership.catalog.access().guarded {
+        crate::listeners::rules::enforce(&request.obstacles)
+            .map_err(Status::failed_precondition)?;
+    }
+    Ok(())
 }
 
 serve! {

@@ -40,6 +40,7 @@ pub async fn hear(
         let now = cluster.borrow_and_update().clone();
         let present: HashMap<NodeId, String> =
             now.present().filter(|n| n.id != topology.me).map(|n| (n.id, n.peer.clone())).collect();
+
         asking.retain(|node, stop| {
             let stays = present.contains_key(node);
             if !stays {
@@ -49,6 +50,7 @@ pub async fn hear(
             }
             stays
         });
+
         for (node, address) in present {
             introductions.listed_at(node, address);
             asking.entry(node).or_insert_with(|| {
@@ -69,6 +71,7 @@ pub async fn hear(
             });
         }
         topology.changed();
+
         tokio::select! {
             changed = cluster.changed() => if changed.is_err() { return },
             // Without its poll, a peer's status would never change again.
@@ -125,6 +128,7 @@ async fn ask(
             }
             Err(error) => error.to_string(),
         };
+
         seen = 0;
         topology.lost(node, why);
         introductions.lost(node);

@@ -112,6 +112,7 @@ impl ReplicaManager {
     pub async fn open_all(self: &Arc<Self>) -> Result<(), NodeError> {
         let cluster = self.topology.cluster();
         let layout = cluster.layout().map_err(NodeError::Other)?;
+
         // First finish any removals that were interrupted, regardless of the current layout.
         for id in self.host.half_forgotten() {
             let Some(ShardId(number)) = id.shard() else {
@@ -125,6 +126,7 @@ impl ReplicaManager {
         for shard in self.history.half_forgotten()? {
             self.history.forget_shard(shard)?;
         }
+
         let stored = self.host.stored_groups();
         let mut opening = JoinSet::new();
         for number in 0..layout.shards() {
@@ -146,6 +148,7 @@ impl ReplicaManager {
                 });
             }
         }
+
         let mut replicas = Vec::new();
         while let Some(opened) = opening.join_next().await {
             let opened = opened.map_err(|e| NodeError::other(&e))??;
@@ -165,6 +168,7 @@ impl ReplicaManager {
         loop {
             let now = cluster.borrow_and_update().clone();
             self.host.update_known_nodes(self.other_nodes(&now));
+
             match now.layout() {
                 Ok(layout) => {
                     let named = |n: &u16| layout.voters(ShardId(*n)).contains(&self.me);
@@ -195,6 +199,7 @@ impl ReplicaManager {
                 }
                 Err(why) => tracing::error!(why, "cannot apply the layout"),
             }
+
             let next = async {
                 if reported.is_empty() {
                     cluster.changed().await.is_ok()
@@ -244,6 +249,7 @@ impl ReplicaManager {
         if self.leaving.lock().contains(&number) {
             self.end_leaving(id, number, wanted).await?;
         }
+
         let there = match self.shards.local(number) {
             None if named => {
                 let shard = self.open(number, layout).await?;
@@ -258,9 +264,11 @@ impl ReplicaManager {
         if !there || wanted {
             return Ok(());
         }
+
         self.belongs_no_more(number).await.map_err(Mismatch::StillNeeded)?;
         tracing::info!(shard = number, "this node is no longer a member; removing its replica");
         self.leaving.lock().insert(number);
+
         // Hide the replica from the API, then stop it, then delete its data.
         let shard = self.shards.take(number);
         self.topology.own_changed();
@@ -328,6 +336,7 @@ impl ReplicaManager {
                 );
             }
         };
+
         let channel = self.transport.channel(owner).map_err(|e| e.to_string())?;
         let request = wire::MembersRequest { shard: number.into() };
         let mut client = NodesClient::new(channel);
@@ -336,6 +345,7 @@ impl ReplicaManager {
             .map_err(|_| format!("node {owner} is not responding"))?
             .map_err(|e| format!("node {owner}: {}", e.message()))?
             .into_inner();
+
         if members.not_owner {
             return Err(format!("node {owner} no longer owns it"));
         }
@@ -367,6 +377,7 @@ impl ReplicaManager {
             Arc::new(ShardMachine::new(number, self.history.clone(), self.keep, ShardEnv::real()));
         let id = GroupId::of_shard(ShardId(number));
         let voters = layout.voters(ShardId(number)).to_vec();
+
         // Only the first layout creates groups. Later, this node is added to existing ones.
         let group = if layout.version() == 1 {
             self.host.open_group(id, machine.clone(), voters).await
@@ -375,6 +386,7 @@ impl ReplicaManager {
             self.host.join_group(id, machine.clone(), rank).await
         };
         let group = group.map_err(NodeError::Open)?;
+
         report_rebuild(&group, self.history.mark(number)?.is_some());
         self.history.sound()?;
         Ok(Shard::new(ShardParts {

@@ -85,6 +85,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         (0..membership.shards.count()).map(|n| living_owner(membership, n)).collect();
     let at = clock::wall().0;
     let probes = membership.host.fitness_reports();
+
     let nodes = cluster.present().map(|node| {
         let probe = probes.get(&node.id);
         let uncalled = probes
@@ -98,6 +99,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         } else {
             heard.and_then(|h| h.status.as_deref())
         };
+
         v1::NodeStatus {
             disk_stalled: probe.is_some_and(|probe| probe.disk_stalled),
             slow: probe.is_some_and(|probe| probe.slow),
@@ -130,6 +132,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             }),
         }
     });
+
     let groups_of = |node: NodeId| -> Option<&Vec<wire::GroupStatus>> {
         if node == membership.me {
             return Some(&mine.groups);
@@ -143,6 +146,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         let owner = owners.get(usize::from(number)).copied().unwrap_or(0);
         // Prefer the owner's report.
         let best = of(owner).or_else(|| of(membership.me));
+
         let replicas = cluster.present().filter_map(|node| {
             let group = of(node.id)?;
             Some(v1::ReplicaStatus {
@@ -156,12 +160,14 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
                 behind: group.behind,
             })
         });
+
         // A replica on this node is more up to date than the owner's last report.
         let report = match of(membership.me) {
             Some(_) => Some(&mine),
             None => heard.get(&owner).and_then(|h| h.status.as_deref()),
         };
         let ahead = report.and_then(|report| report.shards_ahead.get(&u32::from(number)));
+
         v1::ShardStatus {
             time_ahead_us: ahead.copied().unwrap_or(0),
             shard: number.into(),
@@ -174,6 +180,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             replicas_differ: membership.topology.divergence.differs(number.into()),
         }
     });
+
     let all_upgraded = heard
         .values()
         .filter_map(|heard| heard.status.as_ref())

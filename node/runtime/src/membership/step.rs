@@ -77,15 +77,18 @@ pub fn next_step(
 ) -> Next {
     let wanted: BTreeSet<NodeId> = target.iter().copied().collect();
     let is_away = |node: &NodeId| around.away.contains(node);
+
     let belongs = |n: &NodeId| truth.voters.contains(n) || truth.learners.contains(n);
     let mut strangers = wanted.iter().filter(|n| !belongs(n));
     if let Some(node) = strangers.find(|n| !is_away(n)) {
         return Next::Take(Step::AddLearner(*node));
     }
+
     if truth.voters == wanted && !truth.changing {
         let left = truth.learners.iter().find(|n| !wanted.contains(n));
         return left.map_or(Next::Moved, |node| Next::Take(Step::RemoveLearner(*node)));
     }
+
     // A learner must catch up before it becomes a voter.
     let mut behind = wanted.iter().filter(|n| !truth.voters.contains(n) && !caught_up.contains(n));
     if let Some(node) = behind.clone().find(|n| !is_away(n)) {
@@ -97,6 +100,7 @@ pub fn next_step(
             node: Some(*node),
         });
     }
+
     // A departing owner transfers leadership first, so that the group is never without one.
     let mut voters = wanted.clone();
     if !wanted.contains(&truth.owner) {
@@ -115,6 +119,7 @@ pub fn next_step(
             _ => drop(voters.insert(truth.owner)),
         }
     }
+
     // A change that has started must finish, because it needs both majorities until then.
     let lost: Vec<NodeId> = voters.iter().filter(|n| is_away(n)).copied().collect();
     if !truth.changing && lost.len() * 2 >= voters.len() {

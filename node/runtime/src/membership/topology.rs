@@ -181,6 +181,7 @@ impl Topology {
     /// Records a peer's status.
     pub fn hear(&self, node: NodeId, status: wire::StatusResponse, clock_offset: i64) {
         self.divergence.merge(&status.comparisons);
+
         let mut heard = self.heard.lock();
         let old = heard.remove(&node);
         let news = old.as_ref().is_none_or(|old| {
@@ -201,6 +202,7 @@ impl Topology {
             },
         );
         drop(heard);
+
         if back {
             tracing::info!(node, "the node is reachable again");
         }
@@ -221,6 +223,7 @@ impl Topology {
             None => tracing::info!(node, why, "the node cannot be reached yet"),
             Some(_) => {}
         }
+
         let since = match &old {
             Some(old) if old.why.is_some() => old.since,
             _ => Instant::now(),
@@ -235,6 +238,7 @@ impl Topology {
             },
         );
         drop(heard);
+
         if news {
             self.changed();
         }

@@ -42,6 +42,7 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
         Owner::There(node) => node,
         Owner::Unknown => return Err("it has no known owner at the moment".into()),
     };
+
     let answer = if owner == membership.me {
         own_groups::propose_verify(membership, shard.into()).await
     } else {
@@ -58,6 +59,7 @@ async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet
     if !answer.why.is_empty() {
         return Err(answer.why);
     }
+
     let id = own_groups::group_of(shard).0;
     let groups = executor::groups_of(membership, owner).await?;
     let group = groups
@@ -86,9 +88,11 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
             };
         }
     };
+
     let asking = members.into_iter().map(|node| hash_of(membership, node, shard, index, until));
     let replicas: Vec<v1::ReplicaHash> = futures::future::join_all(asking).await;
     record(membership, shard, index, &replicas);
+
     let first = replicas.first().map(|r| r.hash.clone()).unwrap_or_default();
     v1::ShardVerdict {
         shard: shard.into(),
@@ -120,6 +124,7 @@ pub async fn hash_of(
             own_groups::hash_at(membership, shard.into(), index, until).await;
         return v1::ReplicaHash { node, hash, why };
     }
+
     let left = until.saturating_duration_since(Instant::now());
     let request = wire::HashAtRequest {
         shard: shard.into(),
@@ -131,6 +136,7 @@ pub async fn hash_of(
         let answer = client.hash_at(request).await;
         Ok::<_, String>(answer.map_err(|e| e.message().to_owned())?.into_inner())
     };
+
     let (hash, why) = match tokio::time::timeout_at(until + AGAIN, asked).await {
         Ok(Ok(answer)) => (answer.hash, answer.why),
         Ok(Err(why)) => (String::new(), why),

@@ -26,6 +26,7 @@ fn node(scrape: &mut Scrape, api: &ApiContext) {
     let history = shards.first().map(|shard| &shard.context.history);
     let catalog_position = api.catalog.newest().position;
     let may_own = *api.membership.may_own.borrow();
+
     scrape.add(&[], &[
         ("sojourn_customers", "Customers in this node's replicas", sum(|s| s.context.state.lock().customers)),
         ("sojourn_customers_active", "Customers that are awake on this node", sum(|s| s.customers.count() as u64)),
@@ -93,6 +94,7 @@ fn replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
         let state = shard.context.state.lock();
         (state.applied, state.customers, state.catalog)
     };
+
     scrape.add(&labels, &[
         ("sojourn_shard_role", "0 closed, 1 follower, 2 leading, 3 owner", role),
         ("sojourn_shard_applied_index", "Last applied entry", applied),
@@ -104,6 +106,7 @@ fn replica(scrape: &mut Scrape, shard: &Shard, stats: &HostStats) {
     if let Some(term) = term {
         scrape.add(&labels, &[("sojourn_shard_term", "The owner's Raft term", term)]);
     }
+
     let id = GroupId::of_shard(ShardId(shard.number));
     if let Some(group) = stats.groups.iter().find(|group| group.group == id) {
         let since = |index: Option<u64>| group.last_index.unwrap_or(0).saturating_sub(index.unwrap_or(0));

@@ -28,10 +28,12 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
         ("sojourn_shards_under_replicated", "Shards with too few healthy replicas", under_replicated),
         ("sojourn_last_backup_timestamp_seconds", "Time of the last backup, or 0 if there is none", last_backup),
     ]);
+
     let ahead = status.shards.iter().map(|shard| seconds(shard.time_ahead_us)).max().unwrap_or(0);
     scrape.add(&[], &[("sojourn_time_ahead_seconds", "How far the furthest shard is ahead of the confirmed time", ahead)]);
     let help = "This node's system clock minus the confirmed time";
     scrape.add_one("sojourn_clock_error_seconds", help, &[], sojourn_engine::clock::system_error().seconds());
+
     for kind in problems::KINDS.iter().copied() {
         let found = status.problems.iter().filter(|problem| problem.kind == kind);
         let notices = found.clone().filter(|problem| problem.level() == HealthLevel::Notice).count() as u64;
@@ -41,6 +43,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
             ("sojourn_notices", "Notices that cluster status shows", notices),
         ]);
     }
+
     let is_own = |node: &&NodeStatus| node.info.as_ref().is_some_and(|info| info.id == status.node);
     if let Some(own) = status.nodes.iter().find(is_own) {
         node(scrape, own);

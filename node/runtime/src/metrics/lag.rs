@@ -19,6 +19,7 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
         .filter(|kind| !kind.goes_to(Destination::Person))
         .map(|kind| (*kind, now))
         .collect();
+
     for shard in api.shards.all() {
         let is_owned = *shard.open().borrow();
         let mut lag = shard.context.lag.lock();
@@ -30,11 +31,14 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext, fired: &mut Lateness) {
             }
         }
     }
+
     let help = "Time from when a timer was due until its result was committed";
     let metric = ("sojourn_timer_lateness_seconds", help);
     scrape.add_histogram(metric, &LATENESS_BUCKETS, &fired.counts, fired.seconds);
+
     let help = "How long the oldest timer that has not fired has been due";
     scrape.add_one("sojourn_timer_overdue_seconds", help, &[], age(first_due));
+
     for (kind, since) in queued {
         let help = "How long the oldest action has been queued or running";
         let labels = [("kind", kind.word())];

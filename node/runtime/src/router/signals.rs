@@ -107,52 +107,54 @@ impl SignalRouter {
         until: Instant,
     ) -> Result<(), Undelivered> {
         let view = self.catalog.newest();
-        let route = match (settings(&view, &customer.workspace), &*input) {
+        let routed = match (settings(&view, &customer.workspace), &*input) {
             (Some(settings), Input::Signal { signal, .. }) => settings.route(&signal.identifiers),
             _ => Ok(None),
         };
-        let reply = match route {
+
+        let route = match routed {
+            Ok(Some(route)) => route,
             Ok(None) => return queue.submit(customer, input, responder, until),
-            Ok(Some(route)) => {
-                let lane = customer_hash(&customer.workspace, &route.first);
-                let bytes = bytes_of(&input);
-                let mut lanes = self.lanes.lock();
-                let behind = lanes.waiting.get(&lane).map_or(0, VecDeque::len);
-                if behind >= sojourn_engine::limits::IN_FLIGHT_CUSTOMER {
-                    overloaded("overloaded_customer")
-                } else if lanes.count >= limits::IN_FLIGHT_HOP
-                    || lanes.bytes + bytes > limits::HOP_BYTES
-                {
-                    overloaded("overloaded_hop")
-                } else {
-                    let job = Job {
-                        workspace: customer.workspace,
-                        view,
-                        route,
-                        signal: input,
-                        bytes,
-                        responder,
-                        until,
-                    };
-                    lanes.count += 1;
-                    lanes.bytes += bytes;
-                    match lanes.waiting.entry(lane) {
-                        Entry::Occupied(mut waiting) => waiting.get_mut().push_back(job),
-                        Entry::Vacant(idle) => {
-                            idle.insert(VecDeque::new());
-                            drop(lanes);
-                            self.ask_first(queue, lane, job, customer.key);
-                        }
-                    }
-                    return Ok(());
-                }
-            }
             Err(junk) => {
                 let status = errors::invalid_field("signal.identifiers", junk);
-                Reply::Error(errors::item_error(&status))
+                let reply = Reply::Error(errors::item_error(&status));
+                return Err(Undelivered { customer, input, responder, reply });
             }
         };
-        Err(Undelivered { customer, input, responder, reply })
+
+        let lane = customer_hash(&customer.workspace, &route.first);
+        let bytes = bytes_of(&input);
+        let mut lanes = self.lanes.lock();
+        let queued = lanes.waiting.get(&lane).map_or(0, VecDeque::len);
+        if queued >= sojourn_engine::limits::IN_FLIGHT_CUSTOMER {
+            let reply = overloaded("overloaded_customer");
+            return Err(Undelivered { customer, input, responder, reply });
+        }
+        if lanes.count >= limits::IN_FLIGHT_HOP || lanes.bytes + bytes > limits::HOP_BYTES {
+            let reply = overloaded("overloaded_hop");
+            return Err(Undelivered { customer, input, responder, reply });
+        }
+
+        let job = Job {
+            workspace: customer.workspace,
+            view,
+            route,
+            signal: input,
+            bytes,
+            responder,
+            until,
+        };
+        lanes.count += 1;
+        lanes.bytes += bytes;
+        match lanes.waiting.entry(lane) {
+            Entry::Occupied(mut waiting) => waiting.get_mut().push_back(job),
+            Entry::Vacant(idle) => {
+                idle.insert(VecDeque::new());
+                drop(lanes);
+                self.ask_first(queue, lane, job, customer.key);
+            }
+        }
+        Ok(())
     }
 
     /// Sends a signal to its first record. That is usually enough, and then no task is needed.
@@ -169,6 +171,7 @@ impl SignalRouter {
             workspace: job.workspace.clone(),
             key: if sent == job.route.first { sent } else { job.route.first.clone() },
         };
+
         let router = self.clone();
         let signal = job.signal.clone();
         let until = job.until;
@@ -185,6 +188,7 @@ impl SignalRouter {
                 runtime.spawn(router.run_lane(lane, job, reply));
             }
         });
+
         if let Err(undelivered) = queue.submit(record, signal, responder, until) {
             undelivered.responder.give(undelivered.reply);
         }
@@ -198,8 +202,8 @@ impl SignalRouter {
             let is_timely = first_reply.is_some() || Instant::now() + RETRY_AFTER < job.until;
             let reply = match settings(&job.view, &job.workspace) {
                 Some(settings) if is_timely => {
-                    let router = Router::new(&*self, &job.workspace, job.until);
-                    let mut router = router.after(first_reply.take());
+                    let mut router =
+                        Router::new(&*self, &job.workspace, job.until).after(first_reply.take());
                     router.send(settings, &job.route, job.signal.clone()).await
                 }
                 _ => overloaded("overloaded_customer"),

@@ -30,7 +30,9 @@ fn object_shape(object: &Object, depth: usize, mut hash: u64) -> u64 {
     for (name, value) in object {
         hash = xxh3_64_with_seed(name.as_bytes(), hash);
         hash = xxh3_64_with_seed(kind(value).as_bytes(), hash);
-        if let (Value::Map(inner), 2..) = (value, depth) {
+        if let Value::Map(inner) = value
+            && depth >= 2
+        {
             hash = object_shape(inner, depth - 1, hash);
         }
     }
@@ -52,6 +54,7 @@ pub(super) fn signal(signal: &Signal, sent: &v1::Signal, now: i64) -> stored::Se
         length if length > limits::CATALOGUE_EXAMPLE_BYTES => String::new(),
         _ => String::from_utf8_lossy(&sent.data).into_owned(),
     };
+
     stored::SeenType {
         seen: Some(v1::SignalType {
             r#type: signal.kind.clone(),
@@ -73,6 +76,7 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
     let mut fields = Vec::new();
     let mut complete = true;
     let mut objects = VecDeque::from([(FactPath(Vec::new()), object)]);
+
     while let Some((parent, object)) = objects.pop_front() {
         for (name, value) in object {
             if fields.len() == limits::CATALOGUE_FIELDS {
@@ -85,13 +89,16 @@ fn fields(object: &Object, now: i64) -> (Vec<v1::SignalField>, bool) {
                 complete = false;
                 continue;
             }
+
             fields.push(v1::SignalField {
                 path: text,
                 kind: kind(value).to_owned(),
                 example: example(value),
                 last_seen: now,
             });
-            if let (Value::Map(inner), true) = (value, path.0.len() < DEPTH) {
+            if let Value::Map(inner) = value
+                && path.0.len() < DEPTH
+            {
                 objects.push_back((path, inner));
             }
         }

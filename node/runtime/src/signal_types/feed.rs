@@ -138,6 +138,7 @@ impl Feed {
                 .filter(|item| *item.workspace == request.workspace);
             (items.cloned().collect::<Vec<_>>(), first, ring.next)
         };
+
         let kind = request.r#type.to_lowercase();
         let customer = request.customer.to_lowercase();
         let is_wanted = |signal: &v1::Signal| {
@@ -145,6 +146,7 @@ impl Feed {
             signal.r#type.to_lowercase().contains(&kind)
                 && values.any(|value| value.contains(&customer))
         };
+
         let mut matching = items
             .into_iter()
             .rev()
@@ -152,6 +154,7 @@ impl Feed {
             .filter(|item| item.signal.as_ref().is_some_and(is_wanted));
         let mut signals: Vec<_> = matching.by_ref().take(request.limit as usize).collect();
         signals.reverse();
+
         v1::ListRecentSignalsResponse {
             signals,
             cursor: format!("{node}:{next}"),

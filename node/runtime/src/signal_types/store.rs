@@ -164,6 +164,7 @@ impl Store {
         if self.oldest >= before {
             return;
         }
+
         let mut oldest = i64::MAX;
         let mut removed = false;
         let mut keep = |at: i64| {
@@ -173,6 +174,7 @@ impl Store {
             }
             at >= before
         };
+
         for workspace in self.workspaces.values_mut() {
             workspace.types.retain(|_, e| keep(e.seen.last_seen()));
             for entry in workspace.types.values_mut() {
@@ -182,6 +184,7 @@ impl Store {
             }
             workspace.bytes = workspace.types.values().map(Entry::bytes).sum();
         }
+
         self.workspaces.retain(|_, w| !w.types.is_empty());
         self.bytes = self.workspaces.values().map(|w| w.bytes).sum();
         self.oldest = oldest;
@@ -268,6 +271,7 @@ impl Entry {
             overflowed_at > self.overflowed_at || new.last_discarded > self.seen.last_discarded;
         self.seen.last_discarded = self.seen.last_discarded.max(new.last_discarded);
         self.overflowed_at = self.overflowed_at.max(overflowed_at);
+
         for (ours, theirs) in lists(&mut self.seen).into_iter().zip(lists(&mut new)) {
             for field in theirs.drain(..) {
                 let at = field.last_seen;
@@ -284,6 +288,7 @@ impl Entry {
                 }
             }
         }
+
         if new.last_seen > self.seen.last_seen {
             self.seen.r#type = new.r#type;
             self.seen.last_seen = new.last_seen;

@@ -36,6 +36,7 @@ pub fn of(state: &CatalogState, view: &View, workspace: &str, now: Time) -> Vec<
     let daily = allowance.filter(|a| a.has_daily_quota()).map(|a| a.used(now));
     let rate =
         allowance.filter(|_| quotas.signals_per_second > 0).map(|a| a.used(now).signals_per_second);
+
     let each = [
         ("moves_per_day", quotas.moves_per_day, daily.map(|u| u.moves)),
         ("actions_per_day", quotas.actions_per_day, daily.map(|u| u.actions)),
@@ -43,6 +44,7 @@ pub fn of(state: &CatalogState, view: &View, workspace: &str, now: Time) -> Vec<
         ("journeys", quotas.journeys, Some(journeys(state, workspace))),
         ("people", quotas.people, Some(people(&state.access, workspace))),
     ];
+
     let usage = each.map(|(quota, limit, used)| {
         let reaches = |percent: u128| {
             limit > 0 && u128::from(used.unwrap_or(0)) * 100 >= u128::from(limit) * percent

@@ -97,15 +97,17 @@ impl Forwarder {
         let mut version = self.topology.version();
         let mut events = Vec::with_capacity(AT_ONCE);
         let mut replies = Vec::with_capacity(AT_ONCE);
-        let mut look: Option<Instant> = None;
+        let mut next_retry: Option<Instant> = None;
+
         loop {
             if self.paused.is_empty() {
-                look = None;
-            } else if look.is_none() {
-                look = Some(Instant::now() + AGAIN);
+                next_retry = None;
+            } else if next_retry.is_none() {
+                next_retry = Some(Instant::now() + AGAIN);
             }
             let deadline = self.deadlines.first().map(|(until, _)| *until);
-            let wake = look.into_iter().chain(deadline).min();
+            let wake = next_retry.into_iter().chain(deadline).min();
+
             tokio::select! {
                 _ = self.events.recv_many(&mut events, AT_ONCE) => {
                     for event in events.drain(..) {
@@ -125,13 +127,19 @@ impl Forwarder {
                     self.go_on_with_all(true);
                 }
                 () = sleep_until(wake) => {
-                    look = None;
+                    next_retry = None;
                     self.expire();
                     self.go_on_with_all(false);
                 }
                 () = stop.cancelled() => break,
             }
         }
+
+        self.fail_pending();
+    }
+
+    /// Replies to every signal that is still queued when the node stops.
+    fn fail_pending(&mut self) {
         for queue in std::mem::take(&mut self.customers).into_values() {
             for item in queue.items {
                 let reply = if item.under_way || item.maybe {
@@ -160,6 +168,7 @@ impl Forwarder {
                 let customer = item.customer.clone();
                 self.numbers.insert(item.number, customer.clone());
                 self.deadlines.insert((item.until, item.number));
+
                 let queue = self.customers.entry(customer.clone()).or_default();
                 if item.came_back {
                     queue.came_back = true;
@@ -168,6 +177,7 @@ impl Forwarder {
                 // A returned signal goes ahead of those that arrived after it.
                 let at = queue.items.partition_point(|i| i.number < item.number);
                 queue.items.insert(at, item);
+
                 self.go_on(&customer);
             }
             Event::Acks(acks) => {
@@ -216,16 +226,18 @@ impl Forwarder {
         let Some(item) = queue.items.get_mut(at).filter(|i| i.under_way) else {
             return;
         };
+
         queue.under_way -= 1;
         item.under_way = false;
-        let again = match &reply {
+
+        let retry_delay = match &reply {
             Reply::NotOwner => Some(AGAIN),
             Reply::Overloaded { retry_after, .. } if waits(&reply, &item.responder) => {
                 Some(*retry_after)
             }
             _ => None,
         };
-        match again {
+        match retry_delay {
             Some(pause) if Instant::now() < item.until => {
                 queue.came_back = true;
                 queue.pause = Some(Instant::now() + pause);
@@ -237,6 +249,7 @@ impl Forwarder {
                 }
             }
         }
+
         self.go_on(&customer);
     }
 
@@ -280,6 +293,7 @@ impl Forwarder {
                 return;
             }
             self.deadlines.pop_first();
+
             let Some(customer) = self.numbers.get(&number).cloned() else {
                 continue;
             };
@@ -289,6 +303,7 @@ impl Forwarder {
             let Ok(at) = queue.items.binary_search_by_key(&number, |i| i.number) else {
                 continue;
             };
+
             if let Some(item) = queue.items.remove(at) {
                 let reply = if item.under_way {
                     queue.under_way -= 1;
@@ -332,6 +347,7 @@ impl Forwarder {
             return;
         }
         queue.pause = None;
+
         if queue.under_way > 0 && (!queue.here || queue.came_back) {
             return;
         }
@@ -340,6 +356,7 @@ impl Forwarder {
         if next.is_none_or(|item| item.until <= now + LAST_MOMENT) {
             return;
         }
+
         let again = Some(now + AGAIN);
         let shard = self.queue.shards.of(customer.hash);
         let left_behind = self
@@ -354,6 +371,7 @@ impl Forwarder {
             queue.pause = again;
             return;
         }
+
         match self.topology.owner(shard) {
             Owner::Here(_) => self.send_here(customer, queue),
             Owner::There(node) if queue.under_way == 0 => {
@@ -370,6 +388,7 @@ impl Forwarder {
                     item.under_way = stream.is_some_and(|stream| stream.send(frame(item)).is_ok());
                     item.under_way
                 });
+
                 if sent {
                     queue.under_way = 1;
                 } else {
@@ -388,12 +407,14 @@ impl Forwarder {
             queue.came_back = false;
             queue.here = true;
         }
+
         let mut at = 0;
         while let Some(item) = queue.items.get_mut(at) {
             if item.under_way {
                 at += 1;
                 continue;
             }
+
             let responder = Responder::stream(item.number, self.replies.clone());
             let who = CustomerKey::clone(customer);
             let input = item.input.clone();
@@ -405,6 +426,7 @@ impl Forwarder {
                 at += 1;
                 continue;
             };
+
             responder.withdraw();
             if matches!(reply, Reply::NotOwner) || waits(&reply, &item.responder) {
                 queue.pause = Some(Instant::now() + AGAIN);

@@ -21,6 +21,7 @@ pub fn response(status: &Status) -> Response {
         "reason": details.error_info().map_or("", |info| info.reason.as_str()),
         "fields": fields,
     });
+
     let mut response = (http_status, Json(body)).into_response();
     let headers = response.headers_mut();
     match status.code() {

@@ -19,6 +19,7 @@ pub fn document(operations: &Operations) -> Value {
         schemas.message(&operation.method.input());
     }
     schemas.in_responses = true;
+
     let mut paths = Map::new();
     let mut tags = BTreeMap::new();
     for operation in operations.all() {
@@ -29,6 +30,7 @@ pub fn document(operations: &Operations) -> Value {
         let post = describe(operation, &mut schemas);
         paths.insert(operation.path.clone(), json!({ "post": post }));
     }
+
     json!({
         "openapi": "3.1.0",
         "info": { "title": "Sojourn", "version": env!("CARGO_PKG_VERSION"), "description": DESCRIPTION },

@@ -97,6 +97,7 @@ impl Reader {
             .get_field_by_name(key)
             .or_else(|| schema.get_field_by_json_name(key))
             .ok_or_else(|| unknown_field(schema, key))?;
+
         let value = match (json.get(), schema::holds_json(&field)) {
             // An empty value still selects its alternative, as in a worker's `"done": null`.
             ("null", true) => Value::Bytes(bytes::Bytes::new()),
@@ -105,6 +106,7 @@ impl Reader {
             _ if schema::is_signal_time(&field) => signal_time(message, json)?,
             _ => self.field(&field, json, depth)?,
         };
+
         let rivals: Vec<_> = match field.containing_oneof() {
             Some(oneof) => oneof.fields().collect(),
             None => vec![field.clone()],
@@ -113,6 +115,7 @@ impl Reader {
             let problem = format!("cannot be combined with {}", rival.name());
             return Err(Invalid::new(problem));
         }
+
         message.try_set_field(&field, value).map_err(|error| Invalid::new(error.to_string()))
     }
 

@@ -86,8 +86,8 @@ impl Serialize for Field<'_> {
                     _ => field.clone(),
                 };
                 let sorted: BTreeMap<_, _> = entries.iter().collect();
-                let entries = sorted.into_iter();
-                serializer.collect_map(entries.map(|(k, v)| (key_text(k), Field(&values, v))))
+                let entries = sorted.into_iter().map(|(k, v)| (key_text(k), Field(&values, v)));
+                serializer.collect_map(entries)
             }
         }
     }

@@ -26,6 +26,7 @@ fn only_programs_and_own_pages_may_post() {
         ("127.0.0.1:7411", Some("null"), none, false),
         ("127.0.0.1:7411", none, Some("none"), false),
     ];
+
     for (host, origin, site, admitted) in cases {
         let mut headers = HeaderMap::new();
         if let Some(origin) = origin {
@@ -34,6 +35,7 @@ fn only_programs_and_own_pages_may_post() {
         if let Some(site) = site {
             headers.insert("sec-fetch-site", HeaderValue::from_static(site));
         }
+
         let found = pages.admits(&Method::POST, &headers, Some(host));
         assert_eq!(found, admitted, "{host} {origin:?} {site:?}");
         assert!(pages.admits(&Method::GET, &headers, Some(host)));

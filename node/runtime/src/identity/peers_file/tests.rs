@@ -20,12 +20,14 @@ fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
         let mut folder = Folder::default();
         let mut copies = vec![Folder::default()];
         let mut seen: Option<(Start, u64)> = None;
+
         for _ in 0..100 {
             if dice.once_in(8) {
                 let other = dice.below(copies.len() as u64) as usize;
                 std::mem::swap(&mut folder, &mut copies[other]);
             }
             add_start(&mut folder.starts, dice.roll(), String::new());
+
             let peer_runs = !dice.once_in(8);
             if let Some((start, write)) = seen.as_ref().filter(|_| peer_runs) {
                 let admitted = continues(&folder.starts, start);
@@ -36,6 +38,7 @@ fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
                     continue;
                 }
             }
+
             for beats in 0..=dice.below(3) {
                 let running = folder.starts.last_mut().expect("it runs");
                 let write = dice.roll();
@@ -50,5 +53,6 @@ fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
             }
         }
     }
+
     assert!(verdicts.iter().all(|count| *count > 1_000), "{verdicts:?}");
 }

@@ -81,6 +81,7 @@ pub(super) fn to_remove(
     let replicas = voters(cluster).map(Vec::len).max().unwrap_or(0);
     let has_room = cluster.present().filter(serves).count() >= replicas;
     let names = cluster.names();
+
     let reason = |node: &CatalogNode| {
         let id = node.id;
         let is_overdue = *away.get(&node.id)?;
@@ -96,6 +97,6 @@ pub(super) fn to_remove(
             (is_used && is_overdue).then(|| format!("{label} has been unreachable for too long"))
         }
     };
-    let nodes = cluster.present();
-    nodes.filter_map(|node| Some((node.id, reason(node)?))).collect()
+
+    cluster.present().filter_map(|node| Some((node.id, reason(node)?))).collect()
 }

@@ -43,6 +43,7 @@ fn what_cannot_be_wished_is_refused_with_what_to_do() {
         nodes.iter().map(|n| (*n, "no answer".to_owned())).collect()
     };
     let none = away(&[]);
+
     for (cluster, wishes, away, says) in [
         (
             &three,
