@@ -7,6 +7,7 @@ use sojourn_engine::backup::export::{self, Pages};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::fields::shard_of;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::Kind;
@@ -272,12 +273,9 @@ impl BackupsService {
         self.exports.0.lock().remove(&request.session);
         if !call.forwarded {
             let release = v1::FinishBackupRequest { session: request.session, made: None };
-            let others = api.owners.others().into_iter();
             // A node that misses this request releases the session after a timeout.
-            futures::future::join_all(
-                others.map(|node| api.owners.forward(node, &call, &release, rpc::backups::Finish)),
-            )
-            .await;
+            every_node::forward(api, &call, &release, rpc::backups::Finish, Peers::Reachable, None)
+                .await;
         }
         let Some(made) = &request.made else {
             return Ok(v1::FinishBackupResponse {});

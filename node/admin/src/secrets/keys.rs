@@ -6,6 +6,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::secrets::Keyring;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_node;
 use sojourn_node_runtime::fields::actor;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::secret_change::Step;
@@ -50,21 +51,14 @@ pub(crate) async fn shared(
         .secret_keys()
         .load()
         .map_err(|why| refused(format!("{this_node} cannot encrypt secrets: {why}")))?;
-    let (state, id) = (api.catalog.state(), keyring.current_id());
-    let others: Vec<u64> =
-        state.cluster.present().map(|node| node.id).filter(|node| *node != me).collect();
-    let reachable = &api.owners.others();
-    let ask = |node: u64| async move {
-        if !reachable.contains(&node) {
-            return None;
-        }
-        let request = v1::GetNodeKeysRequest {};
-        let asked = (api.owners).forward(node, call, &request, rpc::secrets::GetNodeKeys);
-        tokio::time::timeout(NODE_TIMEOUT, asked).await.ok()?.ok()
-    };
-    let responses = futures::future::join_all(others.iter().copied().map(ask)).await;
-    for (node, response) in others.iter().zip(responses) {
-        let node = names.node(*node);
+    let id = keyring.current_id();
+
+    let request = v1::GetNodeKeysRequest {};
+    let responses =
+        every_node::poll_members(api, call, &request, rpc::secrets::GetNodeKeys, NODE_TIMEOUT)
+            .await;
+    for (node, response) in responses {
+        let node = names.node(node);
         match response {
             Some(response) if !response.key_ids.contains(&id) => {
                 return Err(refused(format!(

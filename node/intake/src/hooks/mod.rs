@@ -32,6 +32,7 @@ use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
@@ -364,14 +365,16 @@ impl HooksService {
             }
         }
         if request.activity && !call.forwarded {
-            let owners = &self.api.owners;
-            let asked = owners
-                .others()
-                .into_iter()
-                .map(|node| owners.forward(node, &call, &request, rpc::hooks::List));
-            // A node that does not respond is left out.
-            let responses = futures::future::join_all(asked).await.into_iter().flatten();
-            for (name, theirs) in responses.flat_map(|response| response.activity) {
+            let responses = every_node::forward(
+                &self.api,
+                &call,
+                &request,
+                rpc::hooks::List,
+                Peers::Reachable,
+                None,
+            )
+            .await;
+            for (name, theirs) in responses.into_iter().flat_map(|response| response.activity) {
                 let ours = list.activity.entry(name).or_default();
                 ours.last_delivery_at = ours.last_delivery_at.max(theirs.last_delivery_at);
                 ours.last_failure_at = ours.last_failure_at.max(theirs.last_failure_at);
@@ -389,13 +392,17 @@ impl HooksService {
         let (all, hook) = self.found(space, &request.name)?;
         let mut seen = self.deliveries.of(&hook);
         if !call.forwarded {
-            let others = self.api.owners.others().into_iter().map(|node| {
-                let request = &request;
-                async move { self.api.owners.forward(node, &call, request, rpc::hooks::Get).await }
-            });
-            // A node that does not respond is left out.
-            for answer in futures::future::join_all(others).await.into_iter().flatten() {
-                merge(&mut seen, answer);
+            let responses = every_node::forward(
+                &self.api,
+                &call,
+                &request,
+                rpc::hooks::Get,
+                Peers::Reachable,
+                None,
+            )
+            .await;
+            for response in responses {
+                merge(&mut seen, response);
             }
         }
         if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
@@ -403,7 +410,7 @@ impl HooksService {
         }
         let definition = definition(&hook);
         let any_audience = validate::audience_warning(&definition).await;
-        let ours = definition.check.as_ref().is_some_and(|check| {
+        let has_generated_secret = definition.check.as_ref().is_some_and(|check| {
             [&definition.document, &check.header, &check.secret_env, &check.secret_file]
                 .into_iter()
                 .all(String::is_empty)
@@ -412,12 +419,13 @@ impl HooksService {
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
         let view = self.api.catalog.newest();
         let key = definition.write_key.as_ref();
-        let warning = key.and_then(|key| validate::identity_warning(key, view.identity(space)));
-        let warning = warning.or_else(|| crate::integrations::outdated::warning(&self.api, &hook));
+        let setup_warning = key
+            .and_then(|key| validate::identity_warning(key, view.identity(space)))
+            .or_else(|| crate::integrations::outdated::warning(&self.api, &hook));
         let is_unused = definition.form.is_some()
             && !Catalog::records(view.workspace_or_empty(space), &definition.r#type)
             && Catalog::listening(view.workspace_or_empty(space), &definition.r#type).is_empty();
-        let warning = warning.or_else(|| {
+        let warning = setup_warning.or_else(|| {
             is_unused.then(|| {
                 format!(
                     "no journey starts with {} yet, so submissions from new people are discarded",
@@ -435,7 +443,7 @@ impl HooksService {
             address,
             write_key,
             old_until: old.map(|_| hook.old_until),
-            secret: if ours { own_secret(&all, &hook) } else { String::new() },
+            secret: if has_generated_secret { own_secret(&all, &hook) } else { String::new() },
             ..seen
         })
     }

@@ -15,6 +15,7 @@ use sojourn_journey::data::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::executions::event::EventKind;
 use sojourn_node_journeys::executions::unreadable;
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
@@ -163,15 +164,12 @@ async fn samples_of_others(
     bare: &v1::ListUnmatchedRequest,
     call: &CallContext,
 ) -> Vec<v1::NoMatchSample> {
-    let cluster = api.topology.cluster();
-    let others = cluster.present().filter(|n| n.id != api.topology.me);
-    let asked = others.map(|node| async move {
-        let asked = api.owners.forward(node.id, call, bare, rpc::signals::ListUnmatched);
-        let within = SAMPLE_WITHIN.min(call.left() / 4);
-        Some(tokio::time::timeout(within, asked).await.ok()?.ok()?.no_match)
-    });
-    let samples = futures::future::join_all(asked).await;
-    samples.into_iter().flatten().flatten().collect()
+    let timeout = Some(SAMPLE_WITHIN.min(call.left() / 4));
+    every_node::forward(api, call, bare, rpc::signals::ListUnmatched, Peers::Members, timeout)
+        .await
+        .into_iter()
+        .flat_map(|response| response.no_match)
+        .collect()
 }
 
 /// The workspace's latest signals that concerned no execution, newest first. They have no journey

@@ -15,6 +15,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Action;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, stored, v1};
 use std::sync::Arc;
@@ -151,15 +152,12 @@ pub(crate) async fn states(
     if call.forwarded {
         return states;
     }
-    let heard = api.topology.heard();
-    let reachable = heard.iter().filter(|(_, heard)| heard.why.is_none());
-    let asked = reachable.map(|(node, _)| async {
-        let asked = api.owners.forward(*node, call, request, rpc::journeys::ListEndpoints);
-        let answer = tokio::time::timeout(OTHERS_WITHIN, asked).await;
-        Some(answer.ok()?.ok()?.states)
-    });
-    for other in futures::future::join_all(asked).await.into_iter().flatten() {
-        for state in other {
+    let method = rpc::journeys::ListEndpoints;
+    let responses =
+        every_node::forward(api, call, request, method, Peers::Responding, Some(OTHERS_WITHIN))
+            .await;
+    for response in responses {
+        for state in response.states {
             if let Some(known) = states.iter_mut().find(|s| s.name == state.name) {
                 add(known, state);
             }

@@ -1,10 +1,10 @@
 //! Reads the inbox of a sandbox, `dev` or `demo`. Each node keeps what it collected, so a request
 //! goes to all of them.
 
-use futures::future::join_all;
 use sojourn_engine::actions::email::Relay;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::every_node::{self, Peers};
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc, Unary};
@@ -78,9 +78,5 @@ async fn ask_others<R: Rpc<Shape = Unary>>(
     if call.forwarded {
         return Vec::new();
     }
-    let mut calls = Vec::new();
-    for node in api.owners.others() {
-        calls.push(api.owners.forward(node, call, request, method));
-    }
-    join_all(calls).await.into_iter().flatten().collect()
+    every_node::forward(api, call, request, method, Peers::Reachable, None).await
 }

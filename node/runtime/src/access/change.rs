@@ -3,12 +3,12 @@
 
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
+use crate::every_node;
 use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_cluster::NodeId;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::access::{AccessState, expiry};
-use sojourn_engine::catalog::cluster::state_of;
 use sojourn_engine::catalog::staff;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
@@ -133,23 +133,6 @@ pub async fn ask_nodes(
 ) -> Vec<(NodeId, Option<v1::GetNodeAccessResponse>)> {
     let until = call.until.min(Instant::now() + CONFIRM_WITHIN);
     let call = &CallContext { until, ..*call };
-    let request = &request;
-    let cluster = api.topology.cluster();
-    let reachable = &api.owners.others();
-    let others: Vec<NodeId> = cluster
-        .nodes
-        .iter()
-        .filter(|(id, node)| **id != api.topology.me && state_of(node) != v1::NodeState::Removed)
-        .map(|(id, _)| *id)
-        .collect();
-    let responses = others.into_iter().map(|node| async move {
-        if !reachable.contains(&node) {
-            return (node, None);
-        }
-        let method = rpc::access::GetNodeState;
-        let response = api.owners.forward(node, call, request, method);
-        let response = tokio::time::timeout_at(until, response).await;
-        (node, response.ok().and_then(Result::ok))
-    });
-    futures::future::join_all(responses).await
+    let timeout = until.saturating_duration_since(Instant::now());
+    every_node::poll_members(api, call, &request, rpc::access::GetNodeState, timeout).await
 }

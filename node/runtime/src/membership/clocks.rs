@@ -4,6 +4,7 @@
 mod file;
 
 use super::ClusterContext;
+use crate::every_node;
 use sojourn_cluster::NodeId;
 use sojourn_engine::clock;
 use sojourn_engine::clock::trust::{NEGLIGIBLE, Quorum, Sample, TOLERANCE, Trust, is_within};
@@ -88,14 +89,11 @@ impl Timekeeper {
 
     async fn compare(&mut self, membership: &ClusterContext) {
         let me = membership.me;
-        let cluster = membership.topology.cluster();
-        let peers: Vec<NodeId> = cluster.present().map(|n| n.id).filter(|id| *id != me).collect();
-        let mut requests = Vec::new();
-        for peer in &peers {
-            requests.push(tokio::time::timeout(RESPOND_WITHIN, ask(membership, *peer)));
-        }
-        let responses = futures::future::join_all(requests).await;
-        let samples: Vec<Sample> = responses.into_iter().flatten().flatten().collect();
+        let peers = every_node::other_members(&membership.topology);
+        let responses =
+            every_node::ask(&peers, Some(RESPOND_WITHIN), |peer| ask(membership, peer)).await;
+        let samples: Vec<Sample> = responses.into_iter().filter_map(|(_, sample)| sample).collect();
+
         // A start needs no more nodes than the catalog does, and only its sole voter may rely on
         // one clock.
         let voters = membership.catalog.group().members().voters;
@@ -103,11 +101,13 @@ impl Timekeeper {
         let majority_of = |nodes: usize| (nodes / 2 + 1).max(fewest);
         let quorum =
             Quorum { start: majority_of(voters.len()), change: majority_of(peers.len() + 1) };
+
         let before = self.trust.offset();
         self.trust.compare(clock::read(), &samples, quorum);
         self.control.follow(&self.trust);
         let is_confirmed = self.trust.is_confirmed();
         self.confirmed.send_if_modified(|was| std::mem::replace(was, is_confirmed) != is_confirmed);
+
         if self.saved.is_some() && !is_within(before, self.trust.offset(), TOLERANCE) {
             let seconds = (self.trust.offset() - before) / 1_000_000;
             tracing::warn!(

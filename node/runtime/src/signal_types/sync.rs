@@ -1,6 +1,7 @@
 //! Collects the other nodes' catalogues and feeds, and saves the catalogue.
 
 use super::feed::position;
+use crate::every_node;
 use crate::limits;
 use crate::membership::ClusterContext;
 use sojourn_cluster::NodeId;
@@ -37,25 +38,13 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
     within: Duration,
     ask: impl Fn(NodeId, NodesClient<Channel>) -> F,
 ) -> Vec<(NodeId, Option<T>)> {
-    let state = cluster.topology.cluster();
-    let mut requests = Vec::new();
-    for node in state.present().map(|node| node.id) {
-        if node == cluster.me {
-            continue;
-        }
-        let request = cluster.transport.channel(node).ok().map(|channel| {
-            let client = NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES);
-            tokio::time::timeout(within, ask(node, client))
+    let send = move |node: NodeId| {
+        let response = cluster.transport.channel(node).ok().map(|channel| {
+            ask(node, NodesClient::new(channel).max_decoding_message_size(limits::ANSWER_BYTES))
         });
-        requests.push(async move {
-            let response = match request {
-                Some(request) => request.await.ok().and_then(Result::ok),
-                None => None,
-            };
-            (node, response.map(Response::into_inner))
-        });
-    }
-    futures::future::join_all(requests).await
+        async move { response?.await.ok().map(Response::into_inner) }
+    };
+    every_node::ask(&every_node::other_members(&cluster.topology), Some(within), send).await
 }
 
 /// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not
@@ -104,6 +93,7 @@ pub async fn recent(
         async move { client.recent_signals(request).await }
     };
     let parts = ask_all(cluster, within, ask).await;
+
     let mut all = cluster.shards.signal_types.recent(cluster.me, request);
     for (node, part) in parts {
         match part {
@@ -120,6 +110,7 @@ pub async fn recent(
             }
         }
     }
+
     all.signals.sort_by_key(|signal| signal.at);
     let excess = all.signals.len().saturating_sub(request.limit as usize);
     all.signals.drain(..excess);
@@ -133,6 +124,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
     let mut saved_layout = signal_types.store.lock().layout();
     let mut round = Instant::now();
     let mut failing = false;
+
     loop {
         tokio::time::sleep(TICK).await;
         let is_round = Instant::now() >= round;
@@ -140,6 +132,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
             round = Instant::now() + ROUND;
             pull(&cluster, TICK).await;
         }
+
         signal_types.feed.expire(signal_types.cutoff());
         let layout = {
             let mut store = signal_types.store.lock();
@@ -149,6 +142,7 @@ pub async fn run(cluster: Arc<ClusterContext>) {
         if !is_round && layout == saved_layout {
             continue;
         }
+
         let saved = signal_types.save().await;
         match &saved {
             Ok(()) => saved_layout = layout,
