@@ -11,11 +11,12 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
 use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::reading;
-use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
@@ -104,31 +105,26 @@ impl DashboardsService {
             Ok(warnings.collect::<Vec<String>>())
         });
         let warnings = checked.await?;
-        let mut saved = true;
-        let save = |all: &Texts| {
-            let revision = all.get(space, &name).map_or(0, |now| now.revision);
+        let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &name };
+        let save = |all: &Texts, revision: u64| {
             if revision == 0 && all.of(space).count() >= limits::DASHBOARDS {
                 return Err(format!(
                     "workspace {space} has reached the limit of {} dashboards; delete one first",
                     limits::DASHBOARDS
                 ));
             }
-            let save = drafts::saving(all, draft, request.expected_revision.unwrap_or(revision))?;
-            saved = !matches!(save, Saving::Conflict);
-            Ok(save.change())
+            drafts::saving(all, draft, request.expected_revision.unwrap_or(revision))
         };
+        let outcome = put_revised(&self.api, call, by, id, save).await?;
+
         let catalog = &self.api.catalog;
-        let all = catalog
-            .change_texts(TextKind::Dashboard, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
-        let current = all.get(space, &name);
+        let current = outcome.current.as_ref();
         let position = catalog.state().position;
         if current.is_some_and(|stored| stored.revision == position) {
             lagging(&self.api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
         }
         Ok(v1::PutDashboardResponse {
-            saved,
+            saved: !outcome.conflict,
             dashboard: current.map(|stored| to_proto(&catalog.state(), stored).1),
             warnings,
         })
@@ -157,18 +153,9 @@ impl DashboardsService {
     ) -> Result<v1::DeleteDashboardResponse, Status> {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
-        let mut deleted = false;
-        let delete = |all: &Texts| {
-            let stored = all.get(space, &request.name);
-            deleted = stored.is_some();
-            Ok(stored.map(|stored| deletion(stored)))
-        };
-        let catalog = &self.api.catalog;
-        catalog
-            .change_texts(TextKind::Dashboard, by, call.left(), delete)
-            .await
-            .map_err(errors::not_changed)?;
-        Ok(v1::DeleteDashboardResponse { deleted })
+        let id = TextId { kind: TextKind::Dashboard, workspace: space, name: &request.name };
+        let outcome = delete_revised(&self.api, call, by, id, None).await?;
+        Ok(v1::DeleteDashboardResponse { deleted: outcome.deleted })
     }
 
     pub(super) async fn run(

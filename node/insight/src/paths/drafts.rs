@@ -1,12 +1,12 @@
 //! Drafts of path definitions, which are stored and saved in the same way as journey drafts.
 
 use sojourn_engine::catalog::TextKind;
-use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_node_runtime::revised::{TextId, delete_revised, put_revised};
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -29,27 +29,16 @@ pub(crate) async fn put(
         ..Default::default()
     };
     drafts::validate(&draft, "name")?;
-    let mut saved = true;
-    let changed = api.catalog.change_texts(TextKind::PathsDraft, by, call.left(), |all| {
-        let expected = request.expected_revision;
-        if !request.text.is_empty() {
-            let save = drafts::saving(all, draft, expected)?;
-            saved = !matches!(save, Saving::Conflict);
-            return Ok(save.change());
-        }
-        let now = all.get(space, &request.name).map(|now| now.revision);
-        saved = now.is_none_or(|now| now == expected);
-        Ok(now.filter(|_| saved).map(|_| DraftChange {
-            workspace: space.to_owned(),
-            journey: request.name.clone(),
-            expected,
-            save: None,
-        }))
-    });
-    let all = changed.await.map_err(errors::not_changed)?;
+    let id = TextId { kind: TextKind::PathsDraft, workspace: space, name: &request.name };
+    let expected = request.expected_revision;
+    let outcome = if request.text.is_empty() {
+        delete_revised(api, call, by, id, Some(expected)).await?
+    } else {
+        put_revised(api, call, by, id, |all, _| drafts::saving(all, draft, expected)).await?
+    };
     Ok(v1::PutDefinitionDraftResponse {
-        saved,
-        draft: all.get(space, &request.name).map(|draft| to_proto(draft)),
+        saved: !outcome.conflict,
+        draft: outcome.current.as_deref().map(to_proto),
     })
 }
 

@@ -18,11 +18,12 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_node_journeys::journeys::JourneysService;
-use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -107,30 +108,20 @@ impl IntegrationsService {
         by: &str,
         record: Option<&Record>,
     ) -> Result<(), Status> {
-        let change = |all: &Texts| -> Result<Option<DraftChange>, String> {
-            let current = all.get(space, name);
-            if current.is_none() && all.of(space).count() >= INTEGRATIONS {
+        let id = TextId { kind: TextKind::Integration, workspace: space, name };
+        let decide = |all: &Texts, _| {
+            if all.get(space, name).is_none() && all.of(space).count() >= INTEGRATIONS {
                 return Err(format!(
                     "workspace {space} has reached the limit of {INTEGRATIONS} integrations; remove one first"
                 ));
             }
-            let text = record.map(serde_json::to_string).transpose();
-            let save = text
-                .map_err(|error| error.to_string())?
-                .map(|text| CatalogDraft { text, ..Default::default() });
-            Ok(Some(DraftChange {
-                workspace: space.to_owned(),
-                journey: name.to_owned(),
-                expected: current.map_or(0, |current| current.revision),
-                save,
-            }))
+            let Some(record) = record else {
+                return Ok(TextEdit::Delete);
+            };
+            let text = serde_json::to_string(record).map_err(|error| error.to_string())?;
+            Ok(TextEdit::Save(Box::new(CatalogDraft { text, ..Default::default() })))
         };
-        self.api
-            .catalog
-            .change_texts(TextKind::Integration, by, call.left(), change)
-            .await
-            .map(drop)
-            .map_err(errors::not_changed)
+        put_revised(&self.api, call, by, id, decide).await.map(drop)
     }
 
     /// Deletes an integration's hook, its endpoint or both. The endpoint goes first, because it may

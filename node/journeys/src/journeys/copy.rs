@@ -1,7 +1,7 @@
 //! `Journeys.Copy`, which saves another workspace's journey as a draft, with its templates. It runs
 //! on the catalog's owner.
 
-use super::drafts::{self, Saving};
+use super::drafts;
 use super::{JourneysService, copy_templates, published};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::TextKind;
@@ -15,6 +15,7 @@ use sojourn_node_runtime::access::rule::refused;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextId, put_revised};
 use sojourn_node_runtime::workspaces;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::{stored, v1};
@@ -51,16 +52,12 @@ impl JourneysService {
             call.caller.require(&self.api.catalog.access(), Permission::JourneysPublish, space)?;
         }
         let journey = compile_offline(text.clone()).await?;
-        let mut is_taken = false;
-        let changed =
-            self.api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |all| {
-                let replaced = all.get(space, name).filter(|_| request.replace);
-                let save = drafts::saving(all, draft, replaced.map_or(0, |old| old.revision))?;
-                is_taken = matches!(save, Saving::Conflict);
-                Ok(save.change())
-            });
-        let saved = changed.await.map_err(errors::not_changed)?;
-        if is_taken {
+        let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name };
+        let outcome = put_revised(&self.api, call, by, id, |all, revision| {
+            drafts::saving(all, draft, if request.replace { revision } else { 0 })
+        })
+        .await?;
+        if outcome.conflict {
             let text = format!(
                 "workspace {space} already has a draft of {name}: publish or delete that draft, or copy with --replace"
             );
@@ -74,7 +71,7 @@ impl JourneysService {
         };
         let mut response = self.check_copy(space, text, journey.as_deref()).await?;
         (response.copied_templates, response.kept_templates) = templates;
-        response.draft = saved.get(space, name).map(|draft| drafts::head_to(draft));
+        response.draft = outcome.current.as_deref().map(drafts::head_to);
         Ok(response)
     }
 

@@ -1,7 +1,6 @@
 //! Copies a journey's pictures and templates to another workspace, with the templates' layouts,
 //! pictures and language variants.
 
-use super::drafts::Saving;
 use super::{pictures, templates};
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::pictures::SCHEME;
@@ -10,9 +9,9 @@ use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::compiled::Compiled;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextId, put_revised};
 use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -62,21 +61,17 @@ pub(super) async fn copy(
             actor: by.to_owned(),
             ..Default::default()
         };
-        let save = |all: &Texts| {
+        let id = TextId { kind: TextKind::Template, workspace: space, name };
+        let save = |all: &Texts, _| {
             let expected = existing.map_or(0, |old| old.revision);
-            let save = templates::saving(all, new, expected, with_history).map_err(|why| {
-                format!("the draft was saved, but template `{name}` was not: {why}")
-            })?;
-            match save {
-                Saving::Conflict => kept.push(name.clone()),
-                Saving::Same | Saving::Change(_) => copied.push(name.clone()),
-            }
-            Ok(save.change())
+            templates::saving(all, new, expected, with_history)
+                .map_err(|why| format!("the draft was saved, but template `{name}` was not: {why}"))
         };
-        api.catalog
-            .change_texts(TextKind::Template, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
+        if put_revised(api, call, by, id, save).await?.conflict {
+            kept.push(name.clone());
+        } else {
+            copied.push(name.clone());
+        }
     }
     copied.sort();
     kept.sort();
@@ -111,14 +106,12 @@ async fn copy_pictures(
             kept.push(format!("{SCHEME}{}", put.name));
             continue;
         }
-        let save = |all: &Texts| {
+        let id = TextId { kind: TextKind::Picture, workspace: space, name: &put.name };
+        let save = |all: &Texts, _| {
             pictures::saving(all, &put, space)
                 .map_err(|why| format!("the draft was saved, but {why}"))
         };
-        api.catalog
-            .change_texts(TextKind::Picture, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
+        put_revised(api, call, by, id, save).await?;
     }
     Ok(kept)
 }

@@ -7,6 +7,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
@@ -68,34 +69,13 @@ pub(crate) async fn put(
         ..Default::default()
     };
     validate(&draft, "journey")?;
-    let mut saved = true;
-    let changed = api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
-        let save = saving(drafts, draft, request.expected_revision)?;
-        saved = !matches!(save, Saving::Conflict);
-        Ok(save.change())
-    });
-    let drafts = changed.await.map_err(errors::not_changed)?;
-    let draft = drafts.get(space, journey);
-    Ok(v1::PutDraftResponse { saved, draft: draft.map(|d| draft_to(d)) })
-}
-
-/// The outcome of checking a save.
-pub enum Saving {
-    /// The same draft is already saved, so this is a retry.
-    Same,
-    /// The draft has changed since the revision that this save is based on.
-    Conflict,
-    Change(Box<stored::DraftChange>),
-}
-
-impl Saving {
-    /// The change to propose, if there is one.
-    pub fn change(self) -> Option<stored::DraftChange> {
-        match self {
-            Saving::Change(change) => Some(*change),
-            Saving::Same | Saving::Conflict => None,
-        }
-    }
+    let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: journey };
+    let save = |all: &Texts, _| saving(all, draft, request.expected_revision);
+    let outcome = put_revised(api, call, by, id, save).await?;
+    Ok(v1::PutDraftResponse {
+        saved: !outcome.conflict,
+        draft: outcome.current.as_deref().map(draft_to),
+    })
 }
 
 /// Checks a draft against the stored ones.
@@ -106,14 +86,14 @@ pub fn saving(
     drafts: &Texts,
     draft: stored::CatalogDraft,
     expected: u64,
-) -> Result<Saving, String> {
+) -> Result<TextEdit, String> {
     let bytes = |draft: &stored::CatalogDraft| draft.text.len() + draft.tests.len();
     let now = drafts.get(&draft.workspace, &draft.journey);
     if now.is_some_and(|now| says_the_same(now, &draft)) {
-        return Ok(Saving::Same);
+        return Ok(TextEdit::Unchanged);
     }
     if now.map_or(0, |now| now.revision) != expected {
-        return Ok(Saving::Conflict);
+        return Ok(TextEdit::Conflict);
     }
     let count = drafts.of(&draft.workspace).count();
     if now.is_none() && count >= limits::DRAFTS {
@@ -130,12 +110,7 @@ pub fn saving(
             limits::DRAFTS_BYTES
         ));
     }
-    Ok(Saving::Change(Box::new(stored::DraftChange {
-        workspace: draft.workspace.clone(),
-        journey: draft.journey.clone(),
-        expected,
-        save: Some(draft),
-    })))
+    Ok(TextEdit::Save(Box::new(draft)))
 }
 
 /// Deletes a draft if it has the expected revision.
@@ -149,24 +124,12 @@ pub(crate) async fn delete(
 ) -> Result<v1::DeleteDraftResponse, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
-    let mut deleted = false;
-    let changed = api.catalog.change_texts(TextKind::JourneyDraft, by, call.left(), |drafts| {
-        let now = drafts.get(space, &request.journey).map(|d| d.revision);
-        let expected = Some(request.expected_revision).filter(|e| *e > 0);
-        let Some(now) = now.filter(|now| expected.is_none_or(|e| e == *now)) else {
-            return Ok(None);
-        };
-        deleted = true;
-        Ok(Some(stored::DraftChange {
-            workspace: space.to_owned(),
-            journey: request.journey.clone(),
-            expected: now,
-            save: None,
-        }))
-    });
-    let drafts = changed.await.map_err(errors::not_changed)?;
-    let left = drafts.get(space, &request.journey).filter(|_| !deleted);
-    Ok(v1::DeleteDraftResponse { deleted, draft: left.map(|d| draft_to(d)) })
+    let id = TextId { kind: TextKind::JourneyDraft, workspace: space, name: &request.journey };
+    let expected = Some(request.expected_revision).filter(|revision| *revision > 0);
+
+    let outcome = delete_revised(api, call, by, id, expected).await?;
+    let remaining = outcome.current.as_deref().filter(|_| !outcome.deleted);
+    Ok(v1::DeleteDraftResponse { deleted: outcome.deleted, draft: remaining.map(draft_to) })
 }
 
 fn says_the_same(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool {

@@ -3,7 +3,8 @@
 use crate::limits::{CLUSTER_PICTURE_BYTES, PICTURES, WORKSPACE_PICTURE_BYTES};
 use sojourn_engine::actions::email::pictures;
 use sojourn_engine::catalog::Texts;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_node_runtime::revised::TextEdit;
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 
 /// The change that saves a valid picture in a workspace, unless it is already there.
@@ -14,12 +15,12 @@ pub fn saving(
     all: &Texts,
     request: &v1::PutPictureRequest,
     space: &str,
-) -> Result<Option<DraftChange>, String> {
+) -> Result<TextEdit, String> {
     let name = request.name.as_str();
     let data = &request.data;
     let old = all.get(space, name);
     if old.is_some_and(|old| old.data == *data) {
-        return Ok(None);
+        return Ok(TextEdit::Unchanged);
     }
     if old.is_some() && !request.replace {
         return Err(format!(
@@ -27,17 +28,12 @@ pub fn saving(
         ));
     }
     check_room(all, space, name, data.len())?;
-    Ok(Some(DraftChange {
-        workspace: space.to_owned(),
-        journey: name.to_owned(),
-        expected: old.map_or(0, |old| old.revision),
-        save: Some(CatalogDraft {
-            // The URLs in sent emails keep working.
-            text: old.map_or_else(|| pictures::token(data), |old| old.text.clone()),
-            data: data.clone(),
-            ..Default::default()
-        }),
-    }))
+    Ok(TextEdit::Save(Box::new(CatalogDraft {
+        // The URLs in sent emails keep working.
+        text: old.map_or_else(|| pictures::token(data), |old| old.text.clone()),
+        data: data.clone(),
+        ..Default::default()
+    })))
 }
 
 fn check_room(all: &Texts, space: &str, name: &str, size: usize) -> Result<(), String> {

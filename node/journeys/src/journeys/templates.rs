@@ -1,7 +1,7 @@
 //! The templates that a journey uses, and the rules for saving one, which copying shares with the
 //! Templates service.
 
-use super::drafts::{self, Saving};
+use super::drafts;
 use crate::limits;
 use sojourn_engine::actions::email::template::{
     Library, is_layout, layout_name, missing_layout, split_name, stored_name,
@@ -12,6 +12,7 @@ use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compiled::{Body, Compiled};
 use sojourn_journey::language::template::{CLOSE, OPEN, Template, has_tags};
 use sojourn_journey::reports::tally::Tally;
+use sojourn_node_runtime::revised::TextEdit;
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -95,7 +96,7 @@ pub fn saving(
     mut new: CatalogDraft,
     expected: u64,
     with_history: bool,
-) -> Result<Saving, String> {
+) -> Result<TextEdit, String> {
     check_kinds(all, &new)?;
     if with_history && let Some(replaced) = all.get(&new.workspace, &new.journey) {
         new.keep_earlier = revisions_to_keep(all, replaced);

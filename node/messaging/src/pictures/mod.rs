@@ -15,11 +15,12 @@ use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_node_journeys::journeys::pictures::saving;
 use sojourn_node_journeys::limits::WORKSPACE_PICTURE_BYTES;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -84,13 +85,10 @@ impl PicturesService {
         let name = request.name.as_str();
         let data = &request.data;
         validate(name, data)?;
-        let save = |all: &Texts| saving(all, request, space);
-        let catalog = &self.api.catalog;
-        let all = catalog
-            .change_texts(TextKind::Picture, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
-        Ok(all.get(space, name).map(to_proto).unwrap_or_default())
+        let id = TextId { kind: TextKind::Picture, workspace: space, name };
+        let save = |all: &Texts, _| saving(all, request, space);
+        let outcome = put_revised(&self.api, call, by, id, save).await?;
+        Ok(outcome.current.as_ref().map(to_proto).unwrap_or_default())
     }
 
     async fn list(
@@ -129,11 +127,10 @@ impl PicturesService {
         let by = actor(&request.actor)?;
         let catalog = &self.api.catalog;
         let name = request.name.as_str();
-        let mut deleted = false;
-        let remove = |all: &Texts| {
-            let Some(old) = all.get(space, name) else {
-                return Ok(None);
-            };
+        let remove = |all: &Texts, _| {
+            if all.get(space, name).is_none() {
+                return Ok(TextEdit::Unchanged);
+            }
             let reference = format!("{}{name}", pictures::SCHEME);
             let templates = catalog.texts(TextKind::Template);
             if let Some(user) = templates.of(space).find(|one| one.text.contains(&reference)) {
@@ -156,19 +153,12 @@ impl PicturesService {
                     ));
                 }
             }
-            deleted = true;
-            Ok(Some(DraftChange {
-                workspace: space.to_owned(),
-                journey: name.to_owned(),
-                expected: old.revision,
-                save: None,
-            }))
+            Ok(TextEdit::Delete)
         };
-        catalog
-            .change_texts(TextKind::Picture, by, call.left(), remove)
-            .await
-            .map_err(errors::not_changed)?;
-        Ok(v1::DeletePictureResponse { deleted })
+
+        let id = TextId { kind: TextKind::Picture, workspace: space, name };
+        let outcome = put_revised(&self.api, call, by, id, remove).await?;
+        Ok(v1::DeletePictureResponse { deleted: outcome.deleted })
     }
 }
 

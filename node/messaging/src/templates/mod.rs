@@ -19,8 +19,9 @@ use sojourn_journey::language::compiled::Compiled;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextEdit, TextId, delete_revised, put_revised};
 use sojourn_node_runtime::service;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::Status;
@@ -88,26 +89,18 @@ impl TemplatesService {
     ) -> Result<v1::PutContactPolicyResponse, Status> {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
-        let none = request.text.trim().is_empty();
         let warnings = self.validate_policy(space, &request.text)?;
-        let save = |all: &_| {
-            let now = sojourn_engine::catalog::Texts::get(all, space, POLICY);
-            let expected = now.map_or(0, |now| now.revision);
-            let save = CatalogDraft { text: request.text.clone(), ..Default::default() };
-            Ok((!none || now.is_some()).then(|| DraftChange {
-                workspace: space.to_owned(),
-                journey: POLICY.to_owned(),
-                expected,
-                save: (!none).then_some(save),
-            }))
+
+        let id = TextId { kind: TextKind::ContactPolicy, workspace: space, name: POLICY };
+        let outcome = if request.text.trim().is_empty() {
+            delete_revised(&self.api, call, by, id, None).await?
+        } else {
+            let policy =
+                Box::new(CatalogDraft { text: request.text.clone(), ..Default::default() });
+            put_revised(&self.api, call, by, id, |_, _| Ok(TextEdit::Save(policy))).await?
         };
-        let catalog = &self.api.catalog;
-        let all = catalog
-            .change_texts(TextKind::ContactPolicy, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
         Ok(v1::PutContactPolicyResponse {
-            policy: all.get(space, POLICY).map(|policy| policy_to(policy)),
+            policy: outcome.current.as_deref().map(policy_to),
             warnings,
         })
     }

@@ -10,14 +10,15 @@ use sojourn_journey::customers::contact::message::{
 use sojourn_journey::feature::Feature;
 use sojourn_journey::language::template::Syntax;
 use sojourn_node_journeys::executions::reading;
-use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_journeys::journeys::drafts;
 use sojourn_node_journeys::journeys::{figures, template_values, templates};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::revised::{TextEdit, TextId, put_revised};
 use sojourn_node_runtime::signal_types;
-use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -86,28 +87,20 @@ impl TemplatesService {
             ..Default::default()
         };
         drafts::validate(&new, "name")?;
-        (new.journey, new.liquid) = (name.clone(), self.validate(request)?);
+        new.journey = name.clone();
+        new.liquid = self.validate(request)?;
         let with_history = self.api.require(Feature::TemplateHistory).is_ok();
-        let mut saved = true;
-        let save = |all: &Texts| {
-            let current = all.get(space, &name).map_or(0, |now| now.revision);
-            let expected = request.expected_revision.unwrap_or(current);
-            let save = templates::saving(all, new, expected, with_history)?;
-            saved = !matches!(save, Saving::Conflict);
-            Ok(save.change())
+        let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
+        let save = |all: &Texts, revision: u64| {
+            templates::saving(all, new, request.expected_revision.unwrap_or(revision), with_history)
         };
-        let all = self
-            .api
-            .catalog
-            .change_texts(TextKind::Template, by, call.left(), save)
-            .await
-            .map_err(errors::not_changed)?;
+        let outcome = put_revised(&self.api, call, by, id, save).await?;
+        let saved = !outcome.conflict;
+        let current = outcome.current.as_ref();
         let library = self.api.actions.templates(space);
-        let mut template = all.get(space, &name).map(|one| to_proto(&self.api, &library, one));
+        let mut template = current.map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
-        if let Some((template, stored)) =
-            template.as_mut().zip(all.get(space, &name)).filter(|_| saved)
-        {
+        if let Some((template, stored)) = template.as_mut().zip(current).filter(|_| saved) {
             signal_types::sync::refresh(&self.api.membership).await;
             let counters = figures::loose(&self.api, call, space, "").await;
             let mut gaps = template_values::by_template(
@@ -145,10 +138,9 @@ impl TemplatesService {
         if self.api.require(Feature::SendingPause).is_ok() {
             waiting = sending::emails_with_template(&self.sending, call, space, &name).await;
         }
-        let mut deleted = false;
-        let remove = |all: &Texts| {
+        let remove = |all: &Texts, _| {
             let Some(current) = all.get(space, &name) else {
-                return Ok(None);
+                return Ok(TextEdit::Unchanged);
             };
             if let Some(broadcast) = self.api.catalog.state().broadcast_sending(space, &name) {
                 return Err(format!(
@@ -157,20 +149,12 @@ impl TemplatesService {
             }
             let uses = usage::by_template(&self.api, space, &library, &counters).remove(&name);
             usage::check_delete(all, current, &uses.unwrap_or_default(), waiting)?;
-            deleted = true;
-            Ok(Some(DraftChange {
-                workspace: space.to_owned(),
-                journey: name.clone(),
-                expected: current.revision,
-                save: None,
-            }))
+            Ok(TextEdit::Delete)
         };
-        self.api
-            .catalog
-            .change_texts(TextKind::Template, by, call.left(), remove)
-            .await
-            .map_err(errors::not_changed)?;
-        Ok(v1::DeleteTemplateResponse { deleted })
+
+        let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
+        let outcome = put_revised(&self.api, call, by, id, remove).await?;
+        Ok(v1::DeleteTemplateResponse { deleted: outcome.deleted })
     }
 
     pub(crate) async fn list(
