@@ -29,6 +29,7 @@ fn find() -> Result<PathBuf> {
         }
         return Ok(named);
     }
+
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
     command
@@ -44,6 +45,7 @@ fn find() -> Result<PathBuf> {
         // Benchmarks use the binary as it is shipped.
         command.args(["-p", "sojourn-node", "--release"]);
     }
+
     // Build scripts such as ring's watch these variables. Inheriting them would cause a rebuild
     // whenever this build alternates with one from a shell.
     for (name, _) in std::env::vars_os() {
@@ -54,6 +56,7 @@ fn find() -> Result<PathBuf> {
     }
     // .ci/timed sets this for the test program, and build scripts watch it too.
     command.env_remove("RUSTC_BOOTSTRAP");
+
     let built = command.output().context("cargo cannot be started")?;
     if !built.status.success() {
         bail!("the binary sojourn cannot be built: see above");

@@ -91,9 +91,11 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     let log =
         "warn,openraft=error,sojourn_node_runtime::membership=debug,sojourn_engine::catalog=debug";
     setup = setup.env("SOJOURN_LOG", log);
+
     let cluster = Cluster::with_links(plan.nodes, setup).await?;
     let hook = Arc::new(Hook::listen(b"none").await?);
     prepare(&cluster.client()?.with_deadline(PATIENT), &hook).await?;
+
     let urls: Vec<String> = cluster.running().iter().map(|p| cluster.node(*p).url()).collect();
     let servers: Vec<String> = (0..plan.clients.max(1))
         .map(|first| {
@@ -105,6 +107,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     let clients = Clients::start(&servers, plan.load, plan.seed, hook.clone())?;
     let watch = Watch::start(clients.begun());
     let mut nemesis = Nemesis::of(cluster, watch, clients.begun(), plan.verbose)?;
+
     let until = Instant::now() + plan.duration;
     for (taken, step) in Schedule::of(plan.seed, &plan.kinds).enumerate() {
         // Inject at least three faults, however short the run or slow the machine.
@@ -121,6 +124,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     if plan.kinds.is_empty() {
         tokio::time::sleep_until(until.into()).await;
     }
+
     check_recovery(plan, nemesis, clients, &hook).await
 }
 
@@ -163,11 +167,13 @@ async fn check_recovery(
     }
     at_home(&nemesis).await;
     nemesis.watch.look().await;
+
     let calm = clients.now();
     clients.calm();
     if let Err(error) = nemesis.publish_for_sure().await {
         nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
     }
+
     let before = clients.answered();
     // The clients run for at least this long without faults.
     tokio::time::sleep(CALM).await;
@@ -177,6 +183,7 @@ async fn check_recovery(
     if let Err(error) = answered.await {
         nemesis.finds(About::Liveness, format!("after the faults: {}", brief(&error)));
     }
+
     let history = clients.finish().await?;
     let Nemesis { mut cluster, mut findings, injected, watch, auditor, .. } = nemesis;
     let mut find = |about, text: String| findings.push(Finding { about, text });
@@ -192,6 +199,7 @@ async fn check_recovery(
         let text = brief(&error);
         find(about(&text), format!("after the faults: {text}"));
     }
+
     watch.look().await;
     let samples = watch.seen();
     drop(watch);
@@ -202,6 +210,7 @@ async fn check_recovery(
             Vec::new()
         }
     };
+
     let audit = auditor.finish();
     if let Err(error) = &audit {
         find(About::Safety, format!("{error:#}"));
@@ -220,12 +229,14 @@ async fn check_recovery(
         },
         broken: one_owner::check(&samples, strictly),
     });
+
     let calls = history.attempts.iter().filter(|a| a.begun >= calm).count();
     let liveness = vec![Checked {
         promise: "everything works again after the faults",
         looked_at: format!("{calls} signals"),
         broken: works_again::check(&history, calm),
     }];
+
     let mut ignored = std::collections::BTreeMap::new();
     for sample in &samples {
         ignored.insert((sample.place, sample.process), sample.ignored);
@@ -240,6 +251,7 @@ async fn check_recovery(
         healed,
         evidence: Vec::new(),
     };
+
     if outcome.worst().is_some() {
         outcome.evidence = cluster.keep();
         if let Some(first) = outcome.evidence.first() {

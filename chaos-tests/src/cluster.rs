@@ -107,7 +107,9 @@ impl Cluster {
     }
 
     fn linked(&self, place: usize) {
-        if let (Some(links), Some(process)) = (&self.links, self.nodes[place].process()) {
+        if let Some(process) = self.nodes[place].process()
+            && let Some(links) = &self.links
+        {
             links.is_process(place, process);
         }
     }
@@ -341,6 +343,7 @@ impl Cluster {
                 }
                 Err(status) => status.to_string(),
             };
+
             if Instant::now() >= deadline {
                 bail!("not every replica was heard: {verdict}{}", self.stderr());
             }
@@ -399,6 +402,7 @@ impl Cluster {
         if change.id.is_empty() {
             return Ok(());
         }
+
         let mut last = None;
         let waited = until("the change has ended", WHOLE, async || {
             let Ok(status) = self.view().await else {
@@ -417,6 +421,7 @@ impl Cluster {
         let Err(error) = waited.await else {
             return Ok(());
         };
+
         let mut stuck = String::new();
         for place in self.running() {
             let seen = match self.status(place).await {

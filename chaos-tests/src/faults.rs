@@ -159,8 +159,8 @@ mod tests {
     fn a_process_sees_a_full_disk_a_failing_fsync_and_another_time() -> Result<()> {
         let folder = tempfile::tempdir()?;
         let faults = Faults::none(folder.path())?;
-        let file = folder.path().join("file");
-        let file = file.display();
+        let path = folder.path().join("file");
+        let file = path.display();
         let write = format!("dd if=/dev/zero of={file} bs=3000 count=3");
         let sync = format!("dd if=/dev/zero of={file} bs=10 count=1 conv=fsync");
         assert!(runs(&faults, &write)?.0 && runs(&faults, &sync)?.0);

@@ -121,6 +121,7 @@ async fn take(
         let right = base64::engine::general_purpose::STANDARD.encode(right);
         signature.split(' ').any(|s| s == format!("v1,{right}"))
     });
+
     let answered = inner.next.pop_front().or(inner.always).unwrap_or(200);
     let got = Got {
         key,
@@ -132,6 +133,7 @@ async fn take(
         answered,
     };
     inner.got.push(got);
+
     let mut sent = HeaderMap::new();
     let rest = inner.retry_after.as_deref().filter(|_| answered != 200);
     if let Some(rest) = rest.and_then(|r| r.parse().ok()) {

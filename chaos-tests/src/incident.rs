@@ -96,11 +96,13 @@ pub async fn import_under(
 ) -> Result<u64> {
     let cli = cluster.commands();
     loan::publish(&cli).await?;
+
     let mut row = part.somewhere(chance);
     if incident == Incident::Upgrade {
         // Start the upgrade early, so that most of the import runs during it.
         row = (row / 8).max(50);
     }
+
     let mut importing = Importing::start(loan::import(&cli, &part.file, "60s")?)?;
     let active = if incident == Incident::Calm {
         cluster.places()
@@ -111,12 +113,14 @@ pub async fn import_under(
             .await
             .with_context(|| format!("{}, at receipt {row}", incident.words()))?
     };
+
     let imported = importing.output().await?;
     let summary = crate::cli::json(&imported)?;
     // A signal whose receipt was lost is resent and becomes a duplicate, so compare the original
     // outcomes.
     check_fates(&summary, "first_fates", &part.expected)
         .with_context(|| String::from_utf8_lossy(&imported.stderr).into_owned())?;
+
     cluster.whole(active).await?;
     cluster.verify().await?;
     for place in cluster.running() {
@@ -124,12 +128,14 @@ pub async fn import_under(
         check_report(&report, &part.expected)
             .with_context(|| format!("the report of node {}", cluster.id(place)))?;
     }
+
     // Path reports may miss signals that arrived before an upgrade was finished, so that scenario
     // skips them.
     if incident != Incident::Upgrade {
         loan::check_paths(&cluster.commands(), &part.file).await?;
         loan::check_stage_paths(&cluster.commands(), &part.expected).await?;
     }
+
     let client = cluster.client()?;
     check_places(&client, &part.expected, look.timelines).await?;
     check_receipts(&client, part, look.receipts).await?;

@@ -125,9 +125,9 @@ async fn serve(
     loop {
         tokio::select! {
             Ok((stream, _)) = listener.accept() => {
-                let (cut, processes) = (cut.clone(), processes.clone());
+                let cut = cut.clone();
+                let processes = processes.clone();
                 connections.spawn(async move {
-
                     // Both ends notice a broken connection, so it need not be reported.
                     let _ = join(stream, behind, to, processes, cut).await;
                 });
@@ -150,12 +150,14 @@ async fn join(
     // and read `/proc` on a blocking thread.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut { Some(TcpStream::connect(behind).await?) } else { None };
+
     let (from, stream) =
         tokio::task::spawn_blocking(move || (speaker(&stream, &processes), stream)).await?;
     let direction = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((from, to))]);
     let back = from.map(|from| [Cut::Calls((from, to)), Cut::Bytes((to, from))]);
     open(&mut cut, direction).await?;
     open(&mut cut, back).await?;
+
     let node = match node {
         Some(node) => node,
         None => TcpStream::connect(behind).await?,
@@ -163,6 +165,7 @@ async fn join(
     for one in [&stream, &node] {
         one.set_nodelay(true)?;
     }
+
     let (read, write) = stream.into_split();
     let (node_read, node_write) = node.into_split();
     let there = carry(read, node_write, direction, cut.clone());
@@ -200,9 +203,10 @@ async fn carry(
 /// Finds the node that opened a connection.
 fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     let processes = processes.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    let (SocketAddr::V4(theirs), SocketAddr::V4(ours)) =
-        (stream.peer_addr().ok()?, stream.local_addr().ok()?)
-    else {
+    let SocketAddr::V4(theirs) = stream.peer_addr().ok()? else {
+        return None;
+    };
+    let SocketAddr::V4(ours) = stream.local_addr().ok()? else {
         return None;
     };
     // Retry, because reading `/proc/net/tcp` can skip rows while other sockets close. An
@@ -276,11 +280,13 @@ mod tests {
         let _echo = echo(behind).await?;
         // The test process acts as node 0.
         links.is_process(0, std::process::id());
+
         let advertised = SocketAddr::from((HOST, behind.port()));
         let mut stream = TcpStream::connect(advertised).await?;
         let mut answer = [0; 1];
         stream.write_all(b"a").await?;
         stream.read_exact(&mut answer).await?;
+
         for direction in [(0, 1), (1, 0)] {
             links.cut([direction]);
             stream.write_all(b"b").await?;
@@ -291,6 +297,7 @@ mod tests {
             stream.read_exact(&mut answer).await?;
             assert_eq!(&answer, b"b");
         }
+
         // Cutting other links does not affect this one.
         links.part(&[2], &[0, 1]);
         stream.write_all(b"c").await?;

@@ -195,6 +195,7 @@ async fn open(
     stopped: watch::Receiver<bool>,
 ) -> Result<()> {
     ensure!(rate > 0.0 && plan.customers > 0, "nothing is to be sent");
+
     let begun = Instant::now();
     let mut waiting = JoinSet::new();
     let mut count = 0_u64;
@@ -215,11 +216,13 @@ async fn open(
             let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
             books.enter(number, due, keep, answer);
         });
+
         while let Some(done) = waiting.try_join_next() {
             done?;
         }
         count += 1;
     }
+
     while let Some(done) = waiting.join_next().await {
         done?;
     }
@@ -238,6 +241,7 @@ async fn closed(
         "{} customers are too few for {in_flight} signals in flight",
         plan.customers
     );
+
     let mut senders = JoinSet::new();
     for sender in 0..in_flight {
         let client = client.clone();
@@ -259,6 +263,7 @@ async fn closed(
             }
         });
     }
+
     while let Some(done) = senders.join_next().await {
         done?;
     }

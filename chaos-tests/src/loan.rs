@@ -138,6 +138,32 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
         report["active"]
     );
     ensure!(report["incidents"] == 0 && report["overrides"] == 0, "{report}");
+
+    check_stages(report, expected)?;
+
+    let outcomes = report["outcomes"].as_array().context("a report has outcomes")?;
+    ensure!(outcomes.len() == expected.outcomes.len(), "outcomes: {outcomes:?}");
+    for ((outcome, stage), count) in &expected.outcomes {
+        let found = outcomes.iter().any(|o| {
+            o["status"] == "completed"
+                && o["outcome"] == *outcome
+                && o["stage"] == *stage
+                && o["count"] == *count
+        });
+        ensure!(found, "{count} ended {outcome} in {stage}: {outcomes:?}");
+    }
+
+    let flows = report["flows"].as_array().context("a report has flows")?;
+    for ((from, to), count) in &expected.flows {
+        let found =
+            flows.iter().any(|f| f["from"] == *from && f["to"] == *to && f["count"] == *count);
+        ensure!(found, "{count} moved from {from} to {to}: {flows:?}");
+    }
+    Ok(())
+}
+
+/// Compares each stage's counts and durations with the oracle's.
+fn check_stages(report: &serde_json::Value, expected: &Expected) -> Result<()> {
     let stages = report["stages"].as_array().context("a report has stages")?;
     let mut names: Vec<&str> = stages.iter().filter_map(|s| s["stage"].as_str()).collect();
     names.sort_unstable();
@@ -156,6 +182,7 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
             count(&expected.here),
             count(&expected.entered)
         );
+
         let Some((low, high)) = expected.median(name) else {
             ensure!(stage["mean_seconds"].is_null(), "no customer left {name}: {stage}");
             continue;
@@ -168,23 +195,6 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
             median >= low * 0.99 && median <= high * 1.01,
             "{name}: median {median}, the table gives {low} to {high}"
         );
-    }
-    let outcomes = report["outcomes"].as_array().context("a report has outcomes")?;
-    ensure!(outcomes.len() == expected.outcomes.len(), "outcomes: {outcomes:?}");
-    for ((outcome, stage), count) in &expected.outcomes {
-        let found = outcomes.iter().any(|o| {
-            o["status"] == "completed"
-                && o["outcome"] == *outcome
-                && o["stage"] == *stage
-                && o["count"] == *count
-        });
-        ensure!(found, "{count} ended {outcome} in {stage}: {outcomes:?}");
-    }
-    let flows = report["flows"].as_array().context("a report has flows")?;
-    for ((from, to), count) in &expected.flows {
-        let found =
-            flows.iter().any(|f| f["from"] == *from && f["to"] == *to && f["count"] == *count);
-        ensure!(found, "{count} moved from {from} to {to}: {flows:?}");
     }
     Ok(())
 }
@@ -207,6 +217,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
             writeln!(known, "{row}")?;
         }
     }
+
     // Compare both without and with the path definition, whose stages filter on signal data and
     // combine several signals.
     for flags in [&[][..], &["--definition", PATHS]] {
@@ -243,6 +254,7 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
         let got = counted(&found[report]);
         ensure!(got == *wanted, "{report}: {got:?}, the table gives {wanted:?}");
     }
+
     let edges = found["dfg"].as_array().context("a list of edges")?;
     let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
     let flows: BTreeMap<(String, String), u64> = edges
@@ -256,12 +268,14 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
         "the moves are {flows:?}, the table gives {:?}",
         expected.flows
     );
+
     for (stage, stays) in expected.path_stays() {
         let sum: i64 = stays.iter().sum();
         let dwell = &found["dwell_until_next"][stage];
         let near = dwell["sum"].as_f64().is_some_and(|s| (s - sum as f64 / 1e6).abs() < 1.0);
         ensure!(dwell["n"] == stays.len() && near, "in {stage}: {dwell}, the table gives {sum} µs");
     }
+
     // Filtering executions by transition must agree too.
     let went = |from: &str, to: &str| {
         expected
@@ -292,6 +306,7 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
         found.executions.len(),
         expected.applications.len()
     );
+
     let some = expected.applications.iter().step_by(every);
     let customers: Vec<Identifier> = futures::stream::iter(some)
         .map(|(application, stays)| async move {
@@ -307,6 +322,7 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
         .try_collect()
         .await?;
     ensure!(!customers.is_empty(), "no customer was looked at");
+
     for (stage, count) in &expected.here {
         let there = found.executions.iter().filter(|e| e.1 == *stage).count();
         ensure!(there as u64 == *count, "{there} are listed in {stage}, the table gives {count}");

@@ -194,10 +194,12 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
             .find(|(at, prefix, _)| *at == step && recipient.starts_with(prefix));
         found.map(|(_, _, reply)| reply.clone())
     };
+
     let (from, mut to) = stream.split();
     let mut lines = BufReader::new(from).lines();
     to.write_all(b"220 relay of a test\r\n").await?;
     let mut mail = Mail::default();
+
     while let Some(line) = lines.next_line().await? {
         let (word, rest) = line.split_once([' ', ':']).unwrap_or((&line, ""));
         let answer = match word.to_ascii_uppercase().as_str() {
@@ -228,6 +230,7 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
                     mail.raw.push_str(line.strip_prefix('.').unwrap_or(&line));
                     mail.raw.push_str("\r\n");
                 }
+
                 let mail = std::mem::take(&mut mail);
                 let delay = lock().delay;
                 tokio::time::sleep(delay).await;
@@ -254,6 +257,7 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
             }
             _ => "250 fine".to_owned(),
         };
+
         to.write_all(format!("{answer}\r\n").as_bytes()).await?;
         if word == "DATA" && lock().hangs_up {
             break;

@@ -74,8 +74,7 @@ fn customer(number: usize) -> Identifier {
 
 async fn deliver(client: &Client, kind: &str, id: &str, number: usize) -> Result<()> {
     let who = customer(number);
-    let signal = Signal::with_id(kind, id).source("test");
-    let signal = signal.customer(&who.name, &who.value);
+    let signal = Signal::with_id(kind, id).source("test").customer(&who.name, &who.value);
     let begun = Instant::now();
     loop {
         match client.send(signal.clone()).await {
@@ -124,6 +123,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let enter = async |number| deliver(&client, "t.started", "start", number).await;
     for_all(count, enter).await?;
     publish(&client, SECOND).await?;
+
     let plan = Plan {
         pace: Pace::Rate(scenario.signals),
         customers: 500,
@@ -132,6 +132,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         keep: false,
     };
     let ticks = Load::start(client.clone(), plan);
+
     let is_done = AtomicBool::new(false);
     let migrated = async {
         // Let the entry actions finish before measuring the baseline.
@@ -143,6 +144,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         is_done.store(true, Ordering::Relaxed);
         times.map(|(killed, ended)| [quiet_from, begun, killed, ended])
     };
+
     // Send signals to the executions being migrated, so that the two race. Sending starts before
     // the baseline is measured, so that the load is the same throughout.
     let pinged = async {
@@ -154,8 +156,10 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         }
         anyhow::Ok(sent)
     };
+
     let ([quiet_from, begun, killed, ended], pings) = tokio::try_join!(migrated, pinged)?;
     cluster.whole(3).await?;
+
     let timings = Timings {
         duration: ended - begun,
         quiet: p99(&ticks, quiet_from, begun),
@@ -171,6 +175,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         check(&client, number, pings).await.with_context(|| format!("customer {number}"))
     };
     for_all(count, check_one).await?;
+
     let old = client.report("trial", Some(1)).await?;
     let new = client.report("trial", Some(2)).await?;
     let counts = [old.active, old.migrated_out, new.migrated_in, new.active];
@@ -194,11 +199,12 @@ async fn migrate(
         ..Default::default()
     };
     let victim = cluster.busiest().await?;
-    let spec = BatchSpec::migration("trial", migration, ExecutionFilter::default());
-    let spec = spec.with_rate(scenario.rate);
+    let spec = BatchSpec::migration("trial", migration, ExecutionFilter::default())
+        .with_rate(scenario.rate);
     let command = Command::new("test", "fix");
     let started = client.start_batch(&spec, &command).await?;
     let number = started.batch.context("no batch was started")?.number;
+
     let all = scenario.executions as u64;
     let done = until("the batch is under way", PATIENCE, async || {
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -207,6 +213,7 @@ async fn migrate(
     })
     .await?;
     ensure!(done < all, "the batch ended before the kill: lower its rate");
+
     let killed = Instant::now();
     cluster.kill(victim)?;
     let ended = async {
@@ -214,6 +221,7 @@ async fn migrate(
         anyhow::Ok((batch, Instant::now()))
     };
     let ((batch, ended), ()) = tokio::try_join!(ended, cluster.again(victim))?;
+
     let done = batch.counts.unwrap_or_default().done;
     ensure!(batch.state() == BatchState::Completed && done == all, "{batch:?}");
     Ok((killed, ended))
@@ -230,6 +238,7 @@ async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
         }
     })
     .await?;
+
     let mut armed = vec![];
     let mut migrations = vec![];
     let mut actions = 0;
@@ -243,6 +252,7 @@ async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
             _ => {}
         }
     }
+
     let ([due], [migrated]) = (&armed[..], &migrations[..]) else {
         bail!("expected one timer and one migration: {entries:?}");
     };

@@ -78,10 +78,12 @@ impl Expected {
                     (fate, fate)
                 }
             };
+
             all.rows.push(first);
             *all.fates.entry(fate.to_owned()).or_default() += 1;
             *all.first_fates.entry(first.to_owned()).or_default() += 1;
         }
+
         for stays in all.applications.values() {
             if let Some((stage, _)) = stays.last() {
                 *all.here.entry(stage.clone()).or_default() += 1;
@@ -101,6 +103,7 @@ impl Expected {
             .parse()
             .with_context(|| format!("event {}: its time is {:?}", row.event, row.time))?;
         let now = time.as_microsecond();
+
         let (begin, first) = ENTRY;
         let Some(stays) = self.applications.get_mut(&row.application) else {
             if row.activity != begin {
@@ -111,6 +114,7 @@ impl Expected {
             *self.entered.entry(first.to_owned()).or_default() += 1;
             return Ok("started");
         };
+
         let Some((stage, since)) = stays.last().cloned() else {
             return Ok("no_match");
         };
@@ -122,6 +126,7 @@ impl Expected {
         let Some((_, _, to)) = transition else {
             return Ok("unmatched");
         };
+
         stays.push(((*to).to_owned(), now));
         *self.entered.entry((*to).to_owned()).or_default() += 1;
         self.stays

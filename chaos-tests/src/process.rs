@@ -212,6 +212,7 @@ impl Server {
         let Some(startup) = running.startup.take() else {
             return Ok(());
         };
+
         match tokio::time::timeout(START, startup).await {
             Ok(Ok(startup)) => {
                 self.addresses = startup.addresses;
@@ -262,6 +263,7 @@ impl Server {
             Some(other) => Command::new(other),
             None => Command::new(binary::sojourn()?),
         };
+
         command.arg("serve").arg("--data").arg(self.data());
         if self.setup.join.is_empty() {
             command.arg("--bootstrap");
@@ -272,6 +274,7 @@ impl Server {
         if let Some(host) = &self.setup.advertise {
             command.args(["--advertise", host]);
         }
+
         command
             .args(["--listen", &self.addresses.grpc.to_string()])
             .args(["--http", &self.addresses.http.to_string()])
@@ -299,7 +302,8 @@ impl Server {
             let mut found = None;
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
                 found = found.or_else(|| listeners(&line));
-                if let (Some((grpc, http)), Some((node, peer))) = (found, identity(&line))
+                if let Some((grpc, http)) = found
+                    && let Some((node, peer)) = identity(&line)
                     && let Some(sender) = sender.take()
                 {
                     let addresses = Addresses { grpc, http, peer };

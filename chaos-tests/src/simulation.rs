@@ -118,6 +118,7 @@ impl Simulation {
             Of::Lists => None,
             Of::Shards => Some(shards::Common::new(plan)?),
         };
+
         let mut skews = Dice::new(plan.seed ^ 0xc10c);
         let mut nodes: BTreeMap<NodeId, Node> = (1..=plan.nodes)
             .map(|id| {
@@ -127,6 +128,7 @@ impl Simulation {
                 (id, node)
             })
             .collect();
+
         for group in &groups {
             let voters: Vec<NodeId> = (0..3).map(|n| (group.0 + n) % plan.nodes + 1).collect();
             for voter in &voters {
@@ -136,6 +138,7 @@ impl Simulation {
                 }
             }
         }
+
         let mut simulation = Simulation {
             plan: plan.clone(),
             dice,
@@ -159,6 +162,7 @@ impl Simulation {
             backups: Arc::default(),
             common,
         };
+
         for id in 1..=plan.nodes {
             simulation.start(id)?;
         }
@@ -193,6 +197,7 @@ impl Simulation {
             .filter(|n| n.paused_until.is_some_and(|until| until > self.now))
             .map(|n| n.id)
             .collect();
+
         self.net.deliver(self.now, &paused);
         self.compare_clocks();
         self.call();
@@ -201,6 +206,7 @@ impl Simulation {
         self.batches_step();
         self.audiences_step();
         self.learn();
+
         let to = self.now + STEP;
         for node in self.nodes.values_mut() {
             if !paused.contains(&node.id) {
@@ -208,6 +214,12 @@ impl Simulation {
             }
         }
         self.now = to;
+
+        self.check_closed_groups();
+    }
+
+    /// Reopens the groups that closed because of a known race, and reports other unexpected closures.
+    fn check_closed_groups(&mut self) {
         for (node, group, reason) in self.record.take_closed() {
             let expected = self.nodes.get(&node).is_none_or(|n| {
                 n.has_failed()
@@ -216,6 +228,7 @@ impl Simulation {
             if expected {
                 continue;
             }
+
             let last = self.reopened.insert((node, group), self.now);
             let rare = last.is_none_or(|last| self.now - last >= REOPEN_AFTER);
             if reason.contains(RACE) && group != GroupId::CATALOG && rare {

@@ -38,8 +38,7 @@ stages:
 /// A step fails, replicas differ, a signal is lost or applied twice, or the old binary still opens
 /// a folder at the end.
 pub async fn roll(cluster: &mut Cluster) -> Result<()> {
-    let old = cluster.initial_binary().context("no binary to upgrade from")?;
-    let old = old.to_owned();
+    let old = cluster.initial_binary().context("no binary to upgrade from")?.to_owned();
     let cli = cluster.commands();
     cli.ends(0, &["cluster", "upgrade", "--check"]).await?;
     let client =

@@ -27,6 +27,7 @@ pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
     if let Some(change) = change {
         return Some(format!("change {change:?} is under way"));
     }
+
     let state = |n: &wire::NodeStatus| n.info.as_ref().map(wire::NodeInfo::state);
     let there: Vec<_> =
         status.nodes.iter().filter(|n| state(n) == Some(wire::NodeState::Active)).collect();
@@ -36,10 +37,12 @@ pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
     if let Some(node) = there.iter().find(|n| !n.reachable || n.replicas == 0) {
         return Some(format!("not there, or without its part: {node:?}"));
     }
+
     let voters = active.min(VOTERS);
     if status.catalog_voters.len() < voters {
         return Some(format!("only nodes {:?} vote in the catalog", status.catalog_voters));
     }
+
     status.shards.iter().find_map(|shard| {
         let members: BTreeSet<u64> = shard.voters.iter().copied().collect();
         let layout: BTreeSet<u64> = shard.layout.iter().copied().collect();

@@ -99,6 +99,7 @@ fn propose(c: &mut Criterion) {
             }
             (host, all)
         });
+
         let asked: Vec<&Group> = groups.iter().cycle().take(at_once).collect();
         let before = host.stats().log;
         benches.throughput(Throughput::Elements(at_once as u64));
@@ -111,12 +112,14 @@ fn propose(c: &mut Criterion) {
                 }
             });
         });
+
         let log = host.stats().log;
         let entries = (log.entries - before.entries) as f64;
         let syncs = (log.syncs - before.syncs).max(1) as f64;
         eprintln!("group/propose/{name}/{at_once}: {:.1} entries an fsync", entries / syncs);
         runtime.block_on(host.close());
     };
+
     run("one group", 1, 1);
     run("one group", 1, 8);
     run("a group each", 8, 8);

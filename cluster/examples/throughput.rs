@@ -70,6 +70,7 @@ async fn run(
     let started = Instant::now();
     let cpu = cpu_seconds();
     let until = started + Duration::from_secs(3);
+
     let mut tasks = Vec::new();
     for n in 0..in_flight {
         let group = groups[n % groups.len()].clone();
@@ -88,6 +89,7 @@ async fn run(
     for task in tasks {
         count += task.await.map_err(|e| ProposeError::Unknown { why: e.to_string() })??;
     }
+
     let took = started.elapsed().as_secs_f64();
     let cpu = cpu_seconds() - cpu;
     let after = host.stats().log;

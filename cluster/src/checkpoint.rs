@@ -162,6 +162,7 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     if crc32c::crc32c(rest).to_le_bytes() != sum {
         return Err("a chunk does not match its checksum".to_owned());
     }
+
     let (Some(how), Some(length), Some(body)) = (rest.first(), rest.get(1..5), rest.get(5..))
     else {
         return Err("a chunk's header is truncated".to_owned());
@@ -181,6 +182,7 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
             ));
         }
     };
+
     if raw.len() != length {
         return Err(format!("a chunk has {} bytes, its header says {length}", raw.len()));
     }
@@ -361,12 +363,14 @@ pub(crate) fn read(
                     "{name}: chunk {expected} is missing, the next is {sequence}"
                 )));
             }
+
             expected += 1;
             crc = crc32c::crc32c_append(crc, stored);
             let raw =
                 unpack(stored).map_err(|e| fault(format!("{name}, chunk {sequence}: {e}")))?;
             each(&raw).map_err(|e| fault(format!("{name}, chunk {sequence}: {e}")))
         })?;
+
         if expected != generation.chunks {
             return Err(fault(format!(
                 "{name} has {expected} chunks, expected {}",

@@ -134,7 +134,9 @@ impl Assessment {
             let peer = self.peers.entry(*node).or_default();
             peer.age = peer.age.saturating_add(1);
             if peer.age > REPORT_ROUNDS {
-                (peer.report, peer.only_inbound, peer.only_outbound) = (None, 0, 0);
+                peer.report = None;
+                peer.only_inbound = 0;
+                peer.only_outbound = 0;
             }
             if !std::mem::replace(&mut peer.is_being_probed, true) {
                 due.push(*node);
@@ -194,7 +196,8 @@ impl Assessment {
         }
         let is_one_way = report.cannot_call.contains(&self.me) || report.detours.contains(&self.me);
         peer.only_outbound = if is_one_way { peer.only_outbound.saturating_add(1) } else { 0 };
-        (peer.report, peer.age) = (Some(report), 0);
+        peer.report = Some(report);
+        peer.age = 0;
     }
 
     /// Records a probe from a peer.
@@ -210,7 +213,8 @@ impl Assessment {
         if (peer.failures >= FAILURES && !report.disk_stalled) || self.detours.contains(&node) {
             peer.only_inbound = peer.only_inbound.saturating_add(1);
         }
-        (peer.report, peer.age) = (Some(report), 0);
+        peer.report = Some(report);
+        peer.age = 0;
     }
 
     /// The health report that this node sends in its probes and probe responses.

@@ -166,8 +166,8 @@ mod tests {
         fn the_ring_proposes_valid_layouts(count in 1_u64..9, bits in 0_u32..9, zones in 1_u64..4) {
             let nodes: Vec<RingNode> =
                 (1..=count).map(|id| RingNode { id, zone: format!("z{}", id % zones) }).collect();
-            let layout = Layout::new(1, Ring::new(&nodes, VIRTUAL_NODES).propose(1 << bits, 3));
-            let layout = layout.expect("a proposal holds the invariants");
+            let validated = Layout::new(1, Ring::new(&nodes, VIRTUAL_NODES).propose(1 << bits, 3));
+            let layout = validated.expect("a proposal holds the invariants");
             let held: usize = layout.nodes().into_iter().map(|node| layout.shards_of(node).count()).sum();
             prop_assert_eq!(held, usize::from(layout.shards()) * 3.min(count as usize));
         }

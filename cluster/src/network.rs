@@ -162,12 +162,14 @@ impl RaftNetwork<TypeConfig> for Peer {
             });
             return Ok(AppendEntriesResponse::Success);
         }
+
         let vote = rpc.vote;
         let prev = rpc.prev_log_id;
         let committed = rpc.leader_commit;
         let mut sent = Instant::now();
         let has_entries = !rpc.entries.is_empty();
         let end = rpc.entries.last().map(|e| e.log_id).or(prev);
+
         let (answer, last) = if rpc.entries.is_empty() {
             // A heartbeat proves that the leader is alive now, so it is always sent afresh.
             let (frame, _) = wire::append(&rpc, APPEND_BYTES);
@@ -194,6 +196,7 @@ impl RaftNetwork<TypeConfig> for Peer {
                     answer: Mutex::new(asks(frame, APPENDED_WITHIN)),
                 });
             }
+
             let Some(appending) = &mut self.appending else {
                 return Err(self.odd("the append was cancelled"));
             };
@@ -204,6 +207,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             self.appending = None;
             (self.answer(asked)?, last)
         };
+
         let FrameBody::AppendAnswer(answer) = answer else {
             return Err(self.odd("it sent the wrong kind of response to an append request"));
         };
@@ -212,6 +216,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
             self.network.contact.lock().confirm(self.target, sent);
         }
+
         match answer {
             AppendEntriesResponse::Success if last != end => {
                 Ok(AppendEntriesResponse::PartialSuccess(last))
@@ -234,7 +239,8 @@ impl RaftNetwork<TypeConfig> for Peer {
         match self.ask(wire::vote(&rpc), &option).await? {
             FrameBody::VoteAnswer(answer) => {
                 let response = wire::vote_answer_from(&answer).map_err(|why| self.odd(why))?;
-                let (mut contact, vote) = (self.network.contact.lock(), response.vote);
+                let mut contact = self.network.contact.lock();
+                let vote = response.vote;
                 let is_rival = !vote.committed && vote.leader_id.node_id == self.target;
                 if response.vote_granted {
                     // The voter restarts its election timer after saving its vote, so record the
@@ -266,6 +272,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             &network.pace,
             option.hard_ttl(),
         );
+
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),

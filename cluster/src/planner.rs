@@ -160,16 +160,18 @@ pub fn plan(
     if !(1..=MAX_VOTERS).contains(&wishes.replicas) {
         return Err(PlanError::Replicas { found: wishes.replicas });
     }
+
     let mut known: BTreeMap<NodeId, &PlanNode> = BTreeMap::new();
     for node in nodes {
         if known.insert(node.id, node).is_some() {
             return Err(PlanError::Twice { node: node.id });
         }
     }
+
     let shards = || (0..current.shards()).map(ShardId);
     for shard in shards() {
-        let strange = current.voters(shard).iter().find(|v| !known.contains_key(v));
-        if let Some(node) = strange {
+        let unknown = current.voters(shard).iter().find(|v| !known.contains_key(v));
+        if let Some(node) = unknown {
             return Err(PlanError::Unknown {
                 shard,
                 node: *node,
@@ -177,22 +179,25 @@ pub fn plan(
             });
         }
     }
-    let of = |standing: Standing| -> Vec<NodeId> {
+
+    let nodes_with = |standing: Standing| -> Vec<NodeId> {
         known.values().filter(|node| node.standing == standing).map(|node| node.id).collect()
     };
-    let active = of(Standing::Active);
+    let active = nodes_with(Standing::Active);
     if active.is_empty() {
         return Err(PlanError::NoNodes {
-            draining: of(Standing::Draining),
-            dead: of(Standing::Dead),
-            joining: of(Standing::Joining),
+            draining: nodes_with(Standing::Draining),
+            dead: nodes_with(Standing::Dead),
+            joining: nodes_with(Standing::Joining),
         });
     }
+
     let replicas = wishes.replicas.min(active.len());
-    let dead: BTreeSet<NodeId> = of(Standing::Dead).into_iter().collect();
+    let dead: BTreeSet<NodeId> = nodes_with(Standing::Dead).into_iter().collect();
     let stuck: Vec<Stuck> =
         shards().filter_map(|shard| stuck(shard, current.voters(shard), &dead)).collect();
     let fixed: BTreeSet<ShardId> = stuck.iter().map(|stuck| stuck.shard).collect();
+
     let on_ring = |id: &NodeId| RingNode { id: *id, zone: known[id].zone.clone() };
     let ring = Ring::new(&active.iter().map(on_ring).collect::<Vec<_>>(), VIRTUAL_NODES);
     let voters = places::assign(current, &ring, replicas, &fixed);

@@ -110,6 +110,7 @@ fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
                 what,
                 can_be_cut,
             };
+
             if let Some((_, before)) = place.checked_sub(1).and_then(|p| of_row.get(p))
                 && before.number + 1 != file.number
             {
@@ -117,6 +118,7 @@ fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
                 // Keep the files before the gap, and discard everything from this file on.
                 return Some((*index, Damage { offset: 0, ..damage(what, can_be_cut) }));
             }
+
             let last = place + 1 == of_row.len();
             let what = match &file.rest {
                 FileTail::Nothing => continue,
@@ -181,6 +183,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
             todo: damage_advice("restore the data directory from a copy"),
         });
     }
+
     let mut set_aside = Vec::new();
     let append: Vec<&FileScan> =
         report.files.iter().filter(|f| f.row == FileQueue::Append).collect();
@@ -200,6 +203,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
         }
         set_aside.push(aside);
     }
+
     scan::sync(&dir.join("log"))?;
     set_aside.reverse();
     Ok(Repaired { set_aside })

@@ -201,6 +201,7 @@ impl Replica {
                 Some(fault.what)
             }
         };
+
         // Keep the damaged checkpoint until a new base replaces it, in case the state cannot be
         // rebuilt.
         self.state.lock().full_next = damage.is_some();
@@ -212,6 +213,7 @@ impl Replica {
             begun.map_err(|why| self.broken(why))?;
             return Ok(Opened { source: Source::Log, damage });
         }
+
         let rebuilt = self
             .guard(|machine| {
                 machine.restore_begin();
@@ -221,6 +223,7 @@ impl Replica {
         let Some(rebuilt) = rebuilt else {
             return Err(self.unusable(damage.as_deref(), "there is no history to rebuild it from"));
         };
+
         let cover = format::decode_cover(&rebuilt.manifest)
             .map_err(|e| self.unusable(damage.as_deref(), &e.to_string()))?;
         if cover.group != self.group.0 || cover.log_id() < log.purged() {
@@ -233,6 +236,7 @@ impl Replica {
                 ),
             ));
         }
+
         let at = cover.log_id();
         let mut state = self.state.lock();
         state.applied = at;

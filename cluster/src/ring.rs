@@ -208,7 +208,8 @@ mod tests {
 
         #[test]
         fn halves_of_a_shard_are_its_children(hash: u64, bits in 0_u32..15) {
-            let (shards, twice) = (1_u16 << bits, 2_u16 << bits);
+            let shards = 1_u16 << bits;
+            let twice = 2_u16 << bits;
             prop_assert_eq!(shard_of(hash, twice).0 / 2, shard_of(hash, shards).0);
             prop_assert!(shard_of(hash, shards).0 < shards);
         }

@@ -136,6 +136,7 @@ fn entry(term: u64, index: u64, text: &'static str) -> crate::types::Entry {
 async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
     use openraft::RaftLogReader;
     use openraft::storage::RaftLogStorageExt;
+
     let dir = tempfile::tempdir().expect("a folder");
     {
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
@@ -144,6 +145,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
         assert_eq!(log.try_get_log_entries(..).await.expect("reads").len(), 6);
         writer.close().await;
     }
+
     {
         // The truncated entries are still in the store, but `MetaKey::End` hides them.
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
@@ -152,6 +154,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
         log.blocking_append([entry(2, 6, "new")]).await.expect("appends");
         writer.close().await;
     }
+
     {
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
         assert_eq!(log.last().map(Position::from), Some(Position { term: 2, node: 1, index: 6 }));
@@ -160,11 +163,13 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
             all.iter().map(|e| e.log_id.leader_id.term).collect::<Vec<_>>(),
             [1, 1, 1, 1, 1, 1, 2]
         );
+
         // Truncate the whole log.
         log.truncate(at(1, 0).into()).await.expect("truncates");
         assert_eq!(log.last(), None);
         writer.close().await;
     }
+
     let (_guard, _writer, log, _sm) = parts(&dir, 0);
     assert_eq!(log.last(), None);
 }
@@ -173,6 +178,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
 async fn a_bounded_read_is_never_empty() {
     use openraft::RaftLogReader;
     use openraft::storage::RaftLogStorageExt;
+
     let dir = tempfile::tempdir().expect("a folder");
     for cache_bytes in [0, 600 << 10, 64 << 20] {
         let (_guard, writer, mut log, _sm) = parts(&dir, cache_bytes);
@@ -181,6 +187,7 @@ async fn a_bounded_read_is_never_empty() {
         for n in 0..6 {
             log.blocking_append([entry(1, first + n, large)]).await.expect("appends");
         }
+
         let mut next = first;
         let mut reads = 0;
         while next < first + 6 {
@@ -246,6 +253,7 @@ async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
     use crate::log::{LogStore, MetaKey, Op};
     use crate::types::Vote;
     use openraft::storage::RaftLogStorageExt;
+
     let executor =
         Executor::Tasks { write_takes: Arc::new(|| std::time::Duration::from_millis(1)) };
     let store = Arc::new(crate::sim::SimLog::new());
@@ -253,25 +261,30 @@ async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
         LogWriter::start(store.clone(), &executor, Arc::default(), watch::Sender::new(None))
             .expect("starts");
     let open = || GroupLog::open(GroupId(1), writer.clone(), 0).expect("a group's log");
+
     let mut log = open();
     let mut vote = Vote::new(2, 1);
     vote.commit();
     log.save_vote(&vote).await.expect("is written");
     log.blocking_append((0..10).map(|n| entry(2, n, "old"))).await.expect("is written");
+
     let left = log.leave();
     let value = crate::format::encode_left(&left);
     let put = Op::Put { group: GroupId(1), key: MetaKey::Left, value };
     store.write(&[Op::Clean { group: GroupId(1) }, put]).expect("is written");
+
     let mut log = open();
     assert_eq!((log.last(), log.is_new()), (None, false));
     // The vote is kept, but as uncommitted.
     assert_eq!(log.read_vote().await, Ok(Some(Vote::new(2, 1))));
     assert_eq!(log.behind_left(), Some(at(2, 9).into()));
+
     log.blocking_append((0..10).map(|n| entry(1, n, "of an earlier leader")))
         .await
         .expect("is written");
     assert_eq!(log.behind_left(), Some(at(2, 9).into()));
     assert_eq!(log.leave(), left, "forgotten again before it had caught up");
+
     log.blocking_append([entry(3, 10, "of a later leader")]).await.expect("is written");
     assert_eq!(log.behind_left(), None);
 }

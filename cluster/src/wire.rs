@@ -136,6 +136,7 @@ pub(crate) fn append_from(
     let vote = vote_of(from, true, frame.vote.as_ref())?;
     let prev_log_id = log_id("the entry before the first", frame.after.as_ref())?;
     let leader_commit = log_id("the last committed entry", frame.committed.as_ref())?;
+
     let mut entries: Vec<Entry> = Vec::with_capacity(frame.entries.len());
     let mut last = prev_log_id;
     for bytes in &frame.entries {
@@ -144,6 +145,7 @@ pub(crate) fn append_from(
         if entry.log_id.index != expected || entry.log_id.index > MAX_INDEX {
             return Err(format!("found entry {}, expected entry {expected}", entry.log_id.index));
         }
+
         let leader = entry.log_id.leader_id;
         let of_vote = openraft::CommittedLeaderId::new(vote.leader_id.term, vote.leader_id.node_id);
         if last.is_some_and(|last| last.leader_id > leader) || leader > of_vote {
@@ -155,9 +157,11 @@ pub(crate) fn append_from(
         if let EntryPayload::Membership(membership) = &entry.payload {
             check_membership(membership)?;
         }
+
         last = Some(entry.log_id);
         entries.push(entry);
     }
+
     Ok(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit })
 }
 

@@ -146,6 +146,7 @@ fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
         let (host, group, ledger) = own_shard(config(dir.path())).await;
         say_many(&group, 0, 50).await;
         checkpoint(&group).await;
+
         for (panics, word) in [
             (&ledger.panic_in_cut, "an impossible cut"),
             (&ledger.panic_in_done, "an impossible end"),
@@ -157,12 +158,14 @@ fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
             assert!(error.contains(word), "{error}");
             let noted = group.figures().checkpoint_failed;
             assert_eq!(noted.as_ref(), Some(&error));
+
             // The next checkpoint includes the changes from the failed one.
             checkpoint(&group).await;
             assert_eq!(group.figures().checkpoint_failed, None);
         }
         host.close().await;
     });
+
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert!(matches!(group.opened().source, Source::Checkpoint { .. }));
@@ -203,11 +206,13 @@ fn old_log_files_are_freed() {
         let quiet = own(&host, GroupId(2)).await;
         let group = own(&host, SHARD).await;
         say(&quiet, "once").await;
+
         for n in 0..20 {
             // Write 2 MiB to a log limited to 256 KiB, which forces checkpoints of the groups that
             // use old files.
             say_many(&group, n * 200, 200).await;
         }
+
         until("old files are freed", || {
             let size: u64 = std::fs::read_dir(dir.path().join("log"))
                 .expect("lists")
@@ -220,6 +225,7 @@ fn old_log_files_are_freed() {
         assert!(group.figures().checkpoints >= 1);
         host.close().await;
     });
+
     killed(async {
         let (host, group, ledger) = open_shard(config(dir.path())).await;
         let once = Ledger::new();

@@ -268,6 +268,7 @@ fn a_damaged_checkpoint_is_kept_while_nothing_can_take_its_place() {
     let checkpoints = Arc::new(SimCheckpoints::new());
     let env =
         || Env { log: log.clone(), checkpoints: checkpoints.clone(), executor: Executor::Threads };
+
     killed(async {
         let host = Host::open_with(HostConfig::default(), env()).await.expect("opens");
         let group = own(&host, SHARD).await;
@@ -276,6 +277,7 @@ fn a_damaged_checkpoint_is_kept_while_nothing_can_take_its_place() {
         until("the log is purged", || log.bounds(SHARD).is_none_or(|(first, _)| first > 0)).await;
         host.close().await;
     });
+
     assert!(checkpoints.flip_bit(SHARD, &mut Dice::new(1)));
     for round in 0..2 {
         killed(async {

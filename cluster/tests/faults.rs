@@ -54,13 +54,16 @@ fn a_failing_disk(fault: Fault, word: &str) {
             owned(&group).await;
             groups.push(group);
         }
+
         let acknowledged = propose_many(groups[0].clone(), "before").await;
         assert_eq!(acknowledged.len(), 40);
+
         disk.set(fault);
         for group in &groups {
             let none = propose_many(group.clone(), "during").await;
             assert_eq!(none, Vec::<String>::new(), "nothing is acknowledged that is not on disk");
         }
+
         let failure = failure(&host).await;
         assert!(failure.what.contains(word), "{failure}");
         assert!(
@@ -71,11 +74,13 @@ fn a_failing_disk(fault: Fault, word: &str) {
             let mut role = group.role();
             role.wait_for(|r| matches!(r, Role::Closed { .. })).await.expect("closes");
         }
+
         let late = host
             .open_group(GroupId(9), machine(&Ledger::new()), vec![1])
             .await
             .expect_err("has stopped");
         assert!(late.to_string().contains("the node has stopped"), "{late}");
+
         // The host stays stopped after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
         let after =
@@ -83,6 +88,7 @@ fn a_failing_disk(fault: Fault, word: &str) {
         assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
         acknowledged
     });
+
     killed(async {
         let (_host, group, ledger) = own_shard(config(dir.path())).await;
         let there: BTreeSet<String> = ledger.lines().into_keys().collect();

@@ -26,12 +26,14 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
         }
         let covered = checkpoint(&group).await;
         say(&group, "after it").await;
+
         // Closing succeeds even though the test still holds a handle to the group.
         host.close_group(SHARD).await.expect("closed");
         assert!(matches!(&*group.role().borrow(), Role::Closed { .. }));
         assert!(host.group(SHARD).is_none());
         say(&other, "meanwhile").await;
         host.close_group(SHARD).await.expect("closed already");
+
         let again = Ledger::new();
         let opened = join(&host, SHARD, &again).await;
         let source = Source::Checkpoint { at: Some(covered) };
@@ -39,6 +41,7 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
         assert_eq!(again.lines(), ledger.lines());
         owned(&opened).await;
         assert_eq!(say(&opened, "after it").await, 2);
+
         // Requesting a checkpoint through the old handle still works after the group is reopened.
         assert!(group.checkpoint_now().await.expect("done").is_ok());
         assert_eq!(say(&other, "meanwhile").await, 2);
@@ -51,6 +54,7 @@ fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = || config(dir.path());
     let mut last = None;
+
     for life in 0..3 {
         killed(async {
             let host = Host::open(cfg()).await.expect("opens");
@@ -72,12 +76,14 @@ fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
                 assert_eq!(group.members().voters, BTreeSet::new());
             }
             say(&other, "meanwhile").await;
+
             drop(group);
             host.forget_group(SHARD).await.expect("forgotten");
             host.forget_group(SHARD).await.expect("nothing to forget");
             assert_eq!(host.stored_groups(), [OTHER]);
         });
     }
+
     assert!(last > Some(300), "the first life had a log");
 }
 
@@ -95,6 +101,7 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
         Bytes::from([&[1], head.encode_to_vec().as_slice()].concat())
     };
     let put = |group, key, text: &str| Op::Put { group, key, value: text.as_bytes().to_vec() };
+
     for life in 0..4 {
         let (log, _) =
             open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
@@ -104,10 +111,12 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
             log.write(&[append, put(OTHER, MetaKey::Vote, "of another")]).expect("written");
         }
         log.purge_expired().expect("freed");
+
         let left = format!("life {life}");
         log.write(&[Op::Clean { group: SHARD }, put(SHARD, MetaKey::Left, &left)])
             .expect("written");
         assert_eq!(log.groups(), [OTHER]);
+
         // Recreate the group, first in the same process and then after a restart.
         let append = Op::Append {
             group: SHARD,
@@ -117,14 +126,17 @@ fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
         log.write(&[append]).expect("written");
         log.purge_expired().expect("freed");
         drop(log);
+
         let (log, _) =
             open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
         assert_eq!(log.bounds(SHARD), Some((7, 26)));
         let read = log.read(SHARD, 7, 27, usize::MAX).expect("read");
         assert!(read.iter().zip(7..).all(|(e, n)| *e == entry(n, life, 20_000)));
+
         log.write(&[Op::Clean { group: SHARD }]).expect("written");
         log.purge_expired().expect("freed");
         drop(log);
+
         let (log, _) =
             open_log(&cfg(), Arc::new(sojourn_cluster::log_env::DefaultFileSystem)).expect("a log");
         assert_eq!((log.groups(), log.bounds(SHARD)), (vec![OTHER], None));
@@ -157,28 +169,35 @@ fn a_partly_deleted_group_cannot_be_opened() {
             checkpoint(&group).await;
             until("the log begins at the checkpoint", || group.figures().first_index.is_some())
                 .await;
+
             checkpoints.fail_after(calls);
             let forgotten = host.forget_group(SHARD).await;
             if let Err(error) = &forgotten {
                 assert!(matches!(error, ForgetError::Store { .. }), "{error}");
-                let half = host.join_group(SHARD, machine(&Ledger::new()), 0).await;
-                let half = half.expect_err("half of it is gone");
+                let half = host
+                    .join_group(SHARD, machine(&Ledger::new()), 0)
+                    .await
+                    .expect_err("half of it is gone");
                 assert!(matches!(half, OpenError::HalfForgotten { group: SHARD }));
             }
             forgotten
             // Crash, losing unflushed writes.
         });
+
         checkpoints.crash(&mut dice);
         killed(async {
             let host = on(dir.path(), &checkpoints).await;
             if forgotten.is_err() {
                 halves += 1;
                 assert_eq!(host.stored_groups(), [SHARD]);
-                let half = host.open_group(SHARD, machine(&Ledger::new()), vec![1]);
-                let half = half.await.expect_err("half of it is gone");
+                let half = host
+                    .open_group(SHARD, machine(&Ledger::new()), vec![1])
+                    .await
+                    .expect_err("half of it is gone");
                 assert!(half.to_string().contains("finish deleting it"), "{half}");
                 host.forget_group(SHARD).await.expect("now it ends");
             }
+
             assert!(host.stored_groups().is_empty());
             assert_eq!(checkpoints.chunks(SHARD), 0);
             let ledger = Ledger::new();
@@ -186,6 +205,7 @@ fn a_partly_deleted_group_cannot_be_opened() {
             assert_eq!((&group.opened().source, ledger.len()), (&Source::Log, 0));
             host.close().await;
         });
+
         if forgotten.is_ok() {
             break;
         }

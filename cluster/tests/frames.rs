@@ -52,6 +52,7 @@ fn all() -> Vec<(&'static str, Vec<u8>)> {
         }),
         membership_at: at(4, 1, 9),
     };
+
     vec![
         ("hello", greeting.encode_to_vec()),
         (

@@ -62,6 +62,7 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
     let Some(disk) = SmallDisk::new("8m") else {
         return;
     };
+
     let acknowledged = killed(async {
         let (host, group, _) = own_shard(config(&disk.dir)).await;
         let mut acknowledged = 0;
@@ -72,11 +73,13 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
                 Err(_) => break,
             }
         }
+
         let failure = failure(&host).await;
         assert!(failure.todo.contains("the disk is full"), "{failure}");
         acknowledged
     });
     assert!((50..2000).contains(&acknowledged), "{acknowledged} lines fit");
+
     disk.grow("64m");
     killed(async {
         let (_host, group, ledger) = own_shard(config(&disk.dir)).await;
@@ -98,6 +101,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
     };
     let dir = tempfile::tempdir().expect("a folder");
     std::os::unix::fs::symlink(&disk.dir, dir.path().join("checkpoints")).expect("a link");
+
     let count = killed(async {
         let (host, group, ledger) =
             own_shard(HostConfig { checkpoint_log_bytes: 1 << 30, ..config(dir.path()) }).await;
@@ -107,6 +111,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
             let text: String = (0..1000).map(|_| format!("{:016x}", dice.roll())).collect();
             say(&group, &format!("{n} {text}")).await;
         }
+
         let error = group
             .checkpoint_now()
             .await
@@ -115,6 +120,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
         assert!(error.to_string().contains("free some space"), "{error}");
         assert!(group.figures().checkpoint_failed.is_some());
         assert_eq!(say(&group, "the log goes on").await, 1);
+
         disk.grow("128m");
         let deadline = soon();
         while group.checkpoint_now().await.expect("done").is_err() {
@@ -128,6 +134,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
         host.close().await;
         ledger.len()
     });
+
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert!(

@@ -40,6 +40,7 @@ fn many_groups_share_the_connections_between_their_nodes() {
                 groups.entry(number).or_default().push(replica);
             }
         }
+
         until("every group is owned", || groups.values().all(|replicas| replicas.iter().any(owns)))
             .await;
         let mut owners: BTreeMap<NodeId, usize> = BTreeMap::new();
@@ -49,6 +50,7 @@ fn many_groups_share_the_connections_between_their_nodes() {
         }
         assert_eq!(owners.values().sum::<usize>(), GROUPS as usize);
         assert_eq!(owners.len(), 3, "each node owns some: {owners:?}");
+
         let proposals = groups.iter().flat_map(|(number, replicas)| {
             let owner = replicas.iter().find(|r| owns(r)).expect("owned");
             (0..20).map(move |n| {
@@ -59,6 +61,7 @@ fn many_groups_share_the_connections_between_their_nodes() {
         for done in futures::future::join_all(proposals).await {
             done.expect("applied");
         }
+
         until("all have everything", || groups.values().flatten().all(|r| r.ledger.len() == 20))
             .await;
         for (number, replicas) in &groups {
@@ -66,8 +69,9 @@ fn many_groups_share_the_connections_between_their_nodes() {
             assert!(lines.keys().all(|line| line.starts_with(&format!("group {number},"))));
             assert!(replicas.iter().all(|r| r.ledger.lines() == lines));
         }
+
         let peers: Vec<_> =
-            world.nodes.values().map(|n| n.transport.figures().peers).flatten().collect();
+            world.nodes.values().flat_map(|n| n.transport.figures().peers).collect();
         assert!(
             peers.iter().all(|peer| peer.connects == 1),
             "one stream for all groups: {peers:?}"

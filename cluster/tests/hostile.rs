@@ -68,6 +68,7 @@ async fn strangers_are_refused_with_the_reason() {
         (Some(proto::Hello { to: 5, ..hello() }), "meant for node 5, but this is node 1"),
         (Some(proto::Hello { from: 1, ..hello() }), "node 1 is this node itself"),
     ];
+
     let count = cases.len() as u64;
     for (first, expected) in cases {
         let refused = open(&node, first).await.expect_err(expected);
@@ -75,6 +76,7 @@ async fn strangers_are_refused_with_the_reason() {
         assert!(refused.message().contains(expected), "{refused}");
     }
     assert_eq!(node.transport.figures().strangers, count);
+
     let (_tx, mut welcome) = open(&node, Some(hello())).await.expect("welcome");
     let answer = welcome.message().await.expect("open").expect("a message");
     let greeting = answer.hello.expect("a greeting");
@@ -109,6 +111,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     let node = alone(peer_config(1)).await;
     let (tx, mut answers) = open(&node, Some(hello())).await.expect("welcome");
     answers.message().await.expect("open").expect("a greeting");
+
     let candidate = |term, node, committed| {
         FrameBody::Vote(proto::Vote {
             vote: Some(proto::VoteRecord { term, node, committed }),
@@ -118,6 +121,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     let one = crate::common::SHARD.0;
     let mut elsewhere = entry(0, 1, None).to_vec();
     elsewhere[0] = 9;
+
     let cases = [
         (77, Some(append(2, vec![])), "shard 76 is not open on node 1"),
         (one, None, "body is missing"),
@@ -147,6 +151,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
             "received a response instead of a request",
         ),
     ];
+
     let frames = cases.iter().zip(1..).map(|((group, body, _), number)| proto::Frame {
         number,
         group: *group,
@@ -154,6 +159,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
     });
     let message = proto::PeerMessage { hello: None, frames: frames.collect() };
     tx.send(message).await.expect("open");
+
     let mut found = std::collections::BTreeMap::new();
     while found.len() < cases.len() {
         let answer = answers.message().await.expect("open").expect("a message");
@@ -161,6 +167,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
             found.insert(frame.number, frame.body.expect("a body"));
         }
     }
+
     for ((_, _, expected), number) in cases.iter().zip(1..) {
         match &found[&number] {
             FrameBody::Refused(refused) => {
@@ -169,6 +176,7 @@ async fn invalid_requests_are_rejected_without_stopping_the_group() {
             other => panic!("{expected}: {other:?}"),
         }
     }
+
     assert_eq!(say(&node.group, "still here").await, 1);
     assert!(node.host.failed().borrow().is_none());
     node.host.close().await;
@@ -183,6 +191,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     })
     .await;
     let address = node.transport.local_addr();
+
     for seed in 0..5_u8 {
         let mut socket = TcpStream::connect(address).await.expect("it connects");
         let garbage: Vec<u8> = (0..10_000_u32).map(|n| (n as u8).wrapping_mul(seed)).collect();
@@ -191,6 +200,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
         let mut rest = Vec::new();
         drop(socket.read_to_end(&mut rest).await);
     }
+
     // An oversized message ends the stream but not the node.
     let (tx, mut answers) = open(&node, Some(hello())).await.expect("welcome");
     answers.message().await.expect("open").expect("a greeting");
@@ -207,6 +217,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     assert!(ended.message().contains("cannot be read"), "{ended}");
     drop((tx, answers));
     until("the connections are gone", || node.transport.figures().incoming == 0).await;
+
     // Silent clients hold connections, but only up to the limit.
     let mut silent = Vec::new();
     for _ in 0..20 {
@@ -214,6 +225,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     }
     until("the places are taken", || node.transport.figures().incoming == 8).await;
     until("the others were sent away", || node.transport.figures().strangers >= 12).await;
+
     drop(silent);
     until("the places are free", || node.transport.figures().incoming == 0).await;
     let (_tx, mut welcome) = open(&node, Some(hello())).await.expect("welcome");
@@ -238,6 +250,7 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
     .await
     .expect("it listens");
     transport.set_address(2, Some(address));
+
     let ask = |within| transport.ask(2, GroupId(1), append(1, vec![]), within);
     let waiting: Vec<_> = (0..4).map(|_| ask(Duration::from_secs(60))).collect();
     let full = ask(Duration::from_secs(60)).await;
@@ -245,13 +258,16 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
     else {
         panic!("{full:?}");
     };
+
     let large = append(1, vec![vec![0; 2000].into()]);
     let large = transport.ask(2, GroupId(1), large, Duration::from_secs(60)).await;
     assert!(matches!(large, Err(TransportError::TooLarge { limit: 1000, .. })), "{large:?}");
+
     for answer in futures::future::join_all(waiting).await {
         let error = answer.expect_err("nothing answers");
         assert!(error.to_string().contains("sent no greeting within 2000 ms"), "{error}");
     }
+
     // Requests now fail immediately until the link reconnects.
     let down = ask(Duration::from_secs(60)).await.expect_err("down");
     assert!(matches!(down, TransportError::Unreachable { node: 2, .. }), "{down}");
@@ -260,10 +276,12 @@ async fn the_send_queue_is_bounded_and_reports_failures() {
         .await
         .expect_err("no address");
     assert!(nowhere.to_string().contains("its address is unknown"), "{nowhere}");
+
     let figures = transport.figures();
     assert_eq!(figures.peers.len(), 2);
     assert_eq!((figures.peers[0].queue_frames, figures.peers[0].unanswered), (0, 0));
     assert_eq!(figures.peers[0].refused_full, 1);
+
     transport.stop();
     drop(mute);
 }

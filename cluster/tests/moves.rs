@@ -61,6 +61,7 @@ fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
             }
             first[0]
         };
+
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.kill(away).await;
@@ -69,6 +70,7 @@ fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
         let covered = world.node(owner).checkpoint_and_purge().await;
         assert!(covered > first);
         say_many(world, "behind it", 20).await;
+
         world.restart(away).await;
         world.agree().await;
         let back = world.node(away);
@@ -77,13 +79,16 @@ fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
             back.ledger.applied_entries.load(Ordering::Relaxed) <= 30,
             "the rest came as state"
         );
+
         // Only the 500 missing lines are sent. Barriers add no history.
         let pieces = back.keeper.taken.load(Ordering::Relaxed);
         assert!((10..=11).contains(&pieces), "{pieces} pieces of history");
+
         for id in (1..=3).filter(|id| *id != owner) {
             crate::common::checkpoint(&world.node(id).group).await;
         }
         same_history(world, covered);
+
         // The node can restart from the installed snapshot, as from any checkpoint.
         world.kill(away).await;
         world.restart(away).await;
@@ -124,9 +129,11 @@ fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
             cfg.snapshot_bytes_per_second = 8 << 20;
         })
         .await;
+
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.kill(away).await;
+
         // 8 MiB of poorly compressible data, which takes a second at the rate limit.
         let mut seed = 7_u64;
         for n in 0..64 {
@@ -137,14 +144,17 @@ fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
             }
             world.say(&text).await;
         }
+
         let owner = world.owner().await;
         world.node(owner).checkpoint_and_purge().await;
         let packed = world.node(owner).group.figures().checkpoint_bytes;
         assert!(packed > 3 << 20, "{packed} bytes");
+
         let begun = Instant::now();
         world.restart(away).await;
         let keeper = world.node(away).keeper.clone();
         until("history comes", || keeper.taken.load(Ordering::Relaxed) > 0).await;
+
         let connects = || {
             let figures = world.node(owner).transport.figures();
             let peer = figures.peers.into_iter().find(|p| p.node == away && p.up);
@@ -155,6 +165,7 @@ fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
             world.wires.sever(owner, away);
             until("it is reached again", || connects() > before).await;
         }
+
         world.agree().await;
         let least = Duration::from_secs_f64(packed as f64 / f64::from(8 << 20));
         assert!(begun.elapsed() >= least.mul_f64(0.9), "{:?}", begun.elapsed());
@@ -170,6 +181,7 @@ fn a_new_node_takes_the_place_of_a_voter() {
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
+
         // Each of the first three is replaced in turn.
         for (gone, comes) in [(1, 4), (2, 5), (3, 6)] {
             let rank = (gone - 1) as usize;
@@ -183,10 +195,12 @@ fn a_new_node_takes_the_place_of_a_voter() {
             } else {
                 owner
             };
+
             let group = world.node(owner).group.clone();
             group.add_learner(comes, soon()).await.expect("added");
             assert!(group.members().learners.contains(&comes));
             group.caught_up(comes, soon()).await.expect("it catches up");
+
             let mut voters = group.members().voters;
             voters.remove(&gone);
             voters.insert(comes);
@@ -194,14 +208,17 @@ fn a_new_node_takes_the_place_of_a_voter() {
             let members = group.members();
             assert_eq!(members.voters, voters);
             assert!(members.learners.is_empty() && !members.changing, "{members:?}");
+
             say_many(world, &format!("without {gone}"), 50).await;
             world.kill(gone).await;
             say_many(world, &format!("{gone} is off"), 50).await;
             world.agree().await;
             assert_eq!(world.node(comes).ledger.len() % 100, 0);
         }
+
         assert_eq!(world.nodes.keys().copied().collect::<Vec<_>>(), [4, 5, 6]);
         assert_eq!(world.node(6).ledger.len(), 700);
+
         let owner = world.owner().await;
         for id in (4..=6).filter(|id| *id != owner) {
             crate::common::checkpoint(&world.node(id).group).await;
@@ -225,16 +242,19 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
             world.start(id, Part::Voter(vec![4, 1, 2])).await;
         }
         world.say("first").await;
+
         // Node 4 is about to be partitioned and must be a follower, because a partitioned leader
         // would stay in its term.
         if world.owner().await == 4 {
             world.node(4).group.transfer_to(1, soon()).await.expect("transferred");
         }
         world.settled().await;
+
         world.start(3, Part::Joins(4)).await;
         for other in [1, 2, 3] {
             world.wires.part(4, other, true);
         }
+
         let owner = world.owner_among(|id| id != 4).await;
         let group = world.node(owner).group.clone();
         group.add_learner(3, soon()).await.expect("added");
@@ -242,8 +262,10 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         let voters = BTreeSet::from([owner, 3, 4]);
         group.change_voters(voters, soon()).await.expect("changed");
         drop(group);
+
         world.kill(1).await;
         world.kill(2).await;
+
         // Node 4 starts no election without a majority, so raise its term by sending it a vote
         // request from a fake candidate.
         let candidate = PeerTransport::bind(peer_config(2)).await.expect("bound");
@@ -259,6 +281,7 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
             tokio::time::sleep(Duration::from_millis(20)).await;
             drop(candidate.ask(4, SHARD, request.clone(), Duration::from_secs(1)).await);
         }
+
         world.wires.part(4, 3, false);
         world.owner_among(|id| id == 3).await;
         world.say("second").await;
@@ -275,18 +298,22 @@ fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
+
         for round in 0..2 {
             let owner = world.owner().await;
             let leaver = owner % 3 + 1;
             let group = world.node(owner).group.clone();
             let rest: BTreeSet<_> = (1..=3).filter(|id| *id != leaver).collect();
             group.change_voters(rest, soon()).await.expect("changed");
+
             let host = world.node(leaver).host.as_ref().expect("open");
             host.forget_group(SHARD).await.expect("forgotten");
             assert!(host.stored_groups().is_empty());
+
             say_many(world, &format!("without it, {round}"), 50).await;
             let owner = world.owner().await;
             world.node(owner).checkpoint_and_purge().await;
+
             // The node rejoins with its history but no state.
             let node = world.nodes.get_mut(&leaver).expect("it runs");
             node.ledger = Ledger::new();
@@ -295,12 +322,14 @@ fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
             let joined = host.join_group(SHARD, node.keeper.clone(), 2).await;
             node.group = joined.expect("joined again");
             assert_eq!(node.group.members().voters, BTreeSet::new());
+
             let group = world.node(owner).group.clone();
             group.add_learner(leaver, soon()).await.expect("added");
             group.caught_up(leaver, soon()).await.expect("caught up");
             let all = BTreeSet::from([1, 2, 3]);
             group.change_voters(all, soon()).await.expect("changed");
             world.settled().await;
+
             say_many(world, &format!("with it, {round}"), 50).await;
             world.agree().await;
             assert_eq!(world.node(leaver).ledger.len(), 300 + round * 100);
@@ -342,23 +371,30 @@ fn invalid_membership_changes_are_rejected_with_a_reason() {
             MemberError::Refused { why } => why,
             other => panic!("{other:?}"),
         };
+
         let none = group.change_voters(BTreeSet::new(), soon()).await;
         assert!(refused(none.expect_err("no voters")).contains("at least one"));
+
         let stranger = group.change_voters(BTreeSet::from([1, 2, 9]), soon()).await;
         let why = refused(stranger.expect_err("node 9 is unknown"));
         assert!(why.contains("[9]") && why.contains("add them as learners"), "{why}");
+
         let votes = group.remove_learner(owner, soon()).await;
         assert!(refused(votes.expect_err("it votes")).contains("is a voter"));
+
         let unknown = group.remove_learner(9, soon()).await;
         assert!(refused(unknown.expect_err("node 9 is unknown")).contains("node 9"));
+
         let follower = owner % 3 + 1;
         let elsewhere = world.node(follower).group.add_learner(4, soon()).await;
         assert_eq!(elsewhere, Err(MemberError::NotOwner { leader: Some(owner) }));
+
         // A learner that does not exist can be added and removed, but does not catch up.
         group.add_learner(9, soon()).await.expect("added");
         let deadline = Instant::now() + Duration::from_millis(500);
         let late = group.caught_up(9, deadline).await;
         assert!(matches!(late, Err(MemberError::Unknown { .. })), "{late:?}");
+
         group.remove_learner(9, soon()).await.expect("removed");
         until("it is gone everywhere", || {
             world.nodes.values().all(|n| n.group.members().learners.is_empty())

@@ -13,14 +13,17 @@ fn proposals_reach_every_replica() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;
+
         let lines: Vec<String> = (0..200).map(|n| format!("line {n}")).collect();
         let proposals = lines.iter().map(|line| world.node(owner).try_say(line, soon()));
         for proposed in futures::future::join_all(proposals).await {
             proposed.expect("applied");
         }
+
         // Larger than the size limit of a batch.
         let large = "x".repeat(3 << 20);
         world.say(&large).await;
+
         world.agree().await;
         assert_eq!(world.node(1).ledger.len(), 201);
         for id in 1..=3 {
@@ -28,6 +31,7 @@ fn proposals_reach_every_replica() {
             assert_eq!(members.voters, BTreeSet::from([1, 2, 3]));
             assert!(members.learners.is_empty() && !members.changing);
         }
+
         let owner = world.owner().await;
         let at = world.node(owner).group.read_index(soon()).await;
         assert!(at.is_ok(), "{at:?}");
@@ -35,6 +39,7 @@ fn proposals_reach_every_replica() {
             let refused = world.node(other).try_say("not here", soon()).await;
             assert_eq!(refused, Err(ProposeError::NotOwner { leader: Some(owner) }));
         }
+
         let figures = world.node(owner).transport.figures();
         assert_eq!(figures.strangers, 0);
         for peer in figures.peers {
@@ -52,11 +57,13 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
         let mut unknown = Vec::new();
         let mut refused = Vec::new();
         let mut last_term = 0;
+
         for round in 0..3 {
             let owner = world.owner().await;
             let term_now = term(world.node(owner)).expect("it owns");
             assert!(term_now > last_term, "each ownership has a term of its own");
             last_term = term_now;
+
             // Each writer keeps proposing until a proposal fails.
             let mut writers = tokio::task::JoinSet::new();
             let (tell, mut acknowledgements) = tokio::sync::mpsc::unbounded_channel();
@@ -75,10 +82,12 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
                     unreachable!("it ends with an error")
                 });
             }
+
             for _ in 0..100 {
                 let (text, at) = acknowledgements.recv().await.expect("writers live");
                 acknowledged.insert(text, at);
             }
+
             world.kill(owner).await;
             drop(tell);
             for (text, error) in writers.join_all().await {
@@ -95,9 +104,11 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
             while let Some((text, at)) = acknowledgements.recv().await {
                 acknowledged.insert(text, at);
             }
+
             let after = format!("after {round}");
             let done = world.say(&after).await;
             acknowledged.insert(after, done.at);
+
             world.restart(owner).await;
             world.agree().await;
             for node in world.nodes.values() {
@@ -107,6 +118,7 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
                 }
             }
         }
+
         assert!(unknown.len() >= 16, "each writer had one in flight");
         for text in &refused {
             assert_eq!(world.node(1).ledger.get(text), None);
@@ -124,6 +136,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
         *world = World::of_three().await;
         let mut owner = world.owner().await;
         world.say("before").await;
+
         for round in 0..4 {
             let target = owner % 3 + 1;
             let group = &world.node(owner).group;
@@ -133,20 +146,25 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
             owner = target;
             world.say(&format!("round {round}")).await;
         }
+
         // A transfer to the current owner does nothing.
         let group = &world.node(owner).group;
         group.transfer_to(owner, soon()).await.expect("it has it");
+
         let stranger = group.transfer_to(9, soon()).await.expect_err("no voter");
         assert!(stranger.to_string().contains("node 9 is not a voter"), "{stranger}");
+
         let other = owner % 3 + 1;
         let not_mine =
             world.node(other).group.transfer_to(other, soon()).await.expect_err("not the owner");
         assert!(not_mine.to_string().contains(&format!("node {owner} leads")), "{not_mine}");
+
         // A replica with gaps in its history declines to lead, so the owner stays.
         world.node(other).keeper.whole.store(false, std::sync::atomic::Ordering::Relaxed);
         let refused = group.transfer_to(other, soon()).await.expect_err("cannot lead");
         assert!(refused.to_string().contains("its history is incomplete"), "{refused}");
         world.say("still").await;
+
         // Proposals are still accepted while the transfer waits for a lagging target.
         world.wires.part(owner, other, true);
         for n in 0..70 {
@@ -160,6 +178,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
         let late = late.expect_err("it is not there");
         assert!(late.to_string().contains("entries behind"), "{late}");
         beside.expect("the group is not closed meanwhile");
+
         world.wires.part(owner, other, false);
         assert_eq!(world.owner().await, owner);
         world.agree().await;
@@ -172,6 +191,7 @@ fn an_owner_in_a_minority_acknowledges_nothing_and_reads_nothing() {
         *world = World::of_three().await;
         let old = world.owner().await;
         world.say("before").await;
+
         let others: Vec<u64> = (1..=3).filter(|id| *id != old).collect();
         for other in &others {
             world.wires.part(old, *other, true);
@@ -190,15 +210,18 @@ fn an_owner_in_a_minority_acknowledges_nothing_and_reads_nothing() {
             ),
             "{read:?}"
         );
+
         let new = world.owner_among(|id| id != old).await;
         let done = world.node(new).try_say("in the majority", soon()).await.expect("applied");
         assert_eq!(world.node(old).ledger.get("in the majority"), None);
+
         for other in &others {
             world.wires.part(old, *other, false);
         }
         world.agree().await;
         let line = world.node(old).ledger.get("in the majority");
         assert_eq!(line.map(|l| l.first), Some(done.at));
+
         // The outcome was unknown, so the entry may have been applied, but at most once.
         let ghost = world.node(old).ledger.get("in the minority");
         assert!(ghost.is_none_or(|l| l.times == 1));
@@ -260,16 +283,19 @@ fn an_owner_that_no_majority_answers_owns_nothing_until_one_does() {
         let Role::Owner { epoch, .. } = *role.borrow() else {
             panic!("it owns");
         };
+
         for other in (1..=3).filter(|id| *id != owner) {
             world.kill(other).await;
         }
         let lost = role.wait_for(|r| matches!(r, Role::Follower { leader: None }));
         let lost = tokio::time::timeout_at(soon(), lost).await.expect("in time");
         drop(lost.expect("it lives"));
+
         let refused = world.node(owner).try_say("nobody hears it", soon()).await;
         assert_eq!(refused, Err(ProposeError::NotOwner { leader: None }));
         let read = world.node(owner).group.read_index(soon()).await;
         assert_eq!(read, Err(ProposeError::NotOwner { leader: None }));
+
         for other in (1..=3).filter(|id| *id != owner) {
             world.restart(other).await;
         }
@@ -439,6 +465,7 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
         world.say("before").await;
         let deaf = owner % 3 + 1;
         let epoch = world.node(owner).group.role().borrow().clone();
+
         // A node that can send but not receive must not unseat an owner that has a majority.
         for other in (1..=3).filter(|id| *id != deaf) {
             world.wires.hold(other, deaf, true);
@@ -452,10 +479,12 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         assert_eq!(*world.node(owner).group.role().borrow(), epoch);
+
         for other in (1..=3).filter(|id| *id != deaf) {
             world.wires.hold(other, deaf, false);
         }
         world.agree().await;
+
         // Now no other node hears the owner, but it hears them.
         let owner = world.owner().await;
         for other in (1..=3).filter(|id| *id != owner) {
@@ -464,8 +493,10 @@ fn one_way_partitions_lose_no_acknowledged_entries() {
         let deadline = Instant::now() + Duration::from_secs(3);
         let mute = world.node(owner).try_say("mute", deadline).await;
         assert!(mute.is_err(), "{mute:?}");
+
         let new = world.owner_among(|id| id != owner).await;
         world.node(new).try_say("heard", soon()).await.expect("applied");
+
         for other in (1..=3).filter(|id| *id != owner) {
             world.wires.hold(owner, other, false);
         }

@@ -62,6 +62,7 @@ fn check(
     let zones = active.values().collect::<BTreeSet<_>>().len();
     let replicas = active.len().min(3);
     prop_assert_eq!(made.replicas, replicas);
+
     let fixed: BTreeSet<ShardId> = made.stuck.iter().map(|s| s.shard).collect();
     for shard in shards(&made.target).filter(|shard| !fixed.contains(shard)) {
         let voters = made.target.voters(shard);
@@ -70,11 +71,13 @@ fn check(
         let used = voters.iter().map(|v| active[v]).collect::<BTreeSet<_>>().len();
         prop_assert_eq!(used, zones.min(replicas), "{} is on {:?}", shard, voters);
     }
+
     if evenly && fixed.is_empty() {
         for load in loads(&made.target, nodes) {
             prop_assert!(is_even(&load), "{:?}", load);
         }
     }
+
     // The moves lead to the target layout, and change each shard at most once.
     let mut now: Vec<Vec<NodeId>> = shards(before).map(|s| before.voters(s).to_vec()).collect();
     let mut moved = BTreeSet::new();
@@ -87,8 +90,10 @@ fn check(
         prop_assert!(before.voters(step.shard) != step.voters);
         now[usize::from(step.shard.0)].clone_from(&step.voters);
     }
+
     let version = before.version() + u64::from(!made.moves.is_empty());
     prop_assert_eq!(&Layout::new(version, now).expect("a layout"), &made.target);
+
     // Planning is deterministic, and planning again from the target gives no moves.
     prop_assert_eq!(&planned(before, nodes), made);
     let again = planned(&made.target, nodes);

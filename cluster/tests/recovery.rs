@@ -53,8 +53,10 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
             say(&group, &format!("line {n}")).await;
         }
         let covered = checkpoint(&group).await;
+
         // With no new entries, a second checkpoint returns the same position.
         assert_eq!(group.checkpoint_now().await.expect("done"), Ok(Some(covered)));
+
         for n in 0..10 {
             say(&group, &format!("later {n}")).await;
         }
@@ -64,10 +66,12 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
             (ledger.cuts.load(Ordering::Relaxed), ledger.full_cuts.load(Ordering::Relaxed)),
             (2, 1)
         );
+
         say(&group, "after both").await;
         host.close().await;
         second
     });
+
     killed(async {
         let (_host, group, ledger) = open_shard(config(dir.path())).await;
         assert_eq!(group.opened().source, Source::Checkpoint { at: Some(first) });
@@ -94,8 +98,10 @@ fn the_machine_closes_its_group_and_no_other() {
         owned(&one).await;
         owned(&two).await;
         say(&one, "fine").await;
+
         let died = one.propose(EntryKind::Decisions, Bytes::from_static(b"bomb"), soon()).await;
         assert!(matches!(died, Err(ProposeError::Unknown { .. })), "{died:?}");
+
         let mut role = one.role();
         let closed = role
             .wait_for(|r| matches!(r, sojourn_cluster::Role::Closed { .. }))
@@ -106,10 +112,12 @@ fn the_machine_closes_its_group_and_no_other() {
             unreachable!("waited for it")
         };
         assert!(reason.contains("shard 0") && reason.contains("an impossible entry"), "{reason}");
+
         let after = one.propose(EntryKind::Decisions, Bytes::from_static(b"more"), soon()).await;
         assert!(matches!(after, Err(ProposeError::Closed { .. })), "{after:?}");
         assert_eq!(say(&two, "still here").await, 1);
     });
+
     killed(async {
         let host = open(dir.path()).await;
         let bad = Ledger::new();
@@ -131,6 +139,7 @@ fn the_machine_closes_its_group_and_no_other() {
             }
             Err(other) => panic!("{other}"),
         }
+
         let good = join(&host, GroupId(2), &healed).await;
         owned(&good).await;
         assert_eq!(say(&good, "still here").await, 2);

@@ -50,16 +50,20 @@ async fn other_services_are_reached_by_node_and_by_address() {
     let one = node(1, true).await;
     let two = node(2, true).await;
     let three = node(3, false).await;
+
     let unknown = one.transport.channel(2).expect_err("it is nowhere yet");
     assert!(
         matches!(&unknown, TransportError::Unreachable { node: 2, why } if why.contains("address is unknown"))
     );
+
     let address = |node: &Node| Some(node.transport.local_addr().to_string());
     one.transport.set_address(2, address(&two));
     let channel = one.transport.channel(2).expect("an address is known");
     assert!(is_there(channel, 2).await.expect("answered"));
+
     // Raft traffic still works on the same port.
     until("it is reached", || one.transport.figures().peers[0].up).await;
+
     // All calls share one connection, so the peer sees two in total: this one and the one for Raft
     // traffic.
     let calls = (0..100).map(|_| is_there(one.transport.channel(2).expect("known"), 2));
@@ -67,17 +71,21 @@ async fn other_services_are_reached_by_node_and_by_address() {
         assert!(answer.expect("answered"));
     }
     assert_eq!(two.transport.figures().incoming, 2);
+
     // A node that has moved is found at its new address.
     one.transport.set_address(2, address(&three));
     let refused = is_there(one.transport.channel(2).expect("known"), 2).await;
     assert_eq!(refused.expect_err("no such service").code(), Code::Unimplemented);
+
     one.transport.set_address(2, None);
     assert!(one.transport.channel(2).is_err());
+
     // A node that has no ID yet connects by address.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let there = address(&two).expect("an address");
     let channel = dialer.channel_to(&there).expect("an address");
     assert!(is_there(channel, 2).await.expect("answered"));
+
     for node in [one, two, three] {
         node.host.close().await;
     }

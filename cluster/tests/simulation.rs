@@ -87,6 +87,7 @@ impl World {
             ..HostConfig::default()
         };
         let host = Host::open_with(cfg, env).await.expect("opens");
+
         let mut groups = Vec::new();
         for (id, history) in &self.histories {
             let ledger = Ledger::with_history(history.clone());
@@ -99,15 +100,18 @@ impl World {
             }
             groups.push((group, ledger));
         }
+
         if self.dice.once_in(4) {
             // Sometimes crash before any group has an owner.
             sleep(Duration::from_micros(self.dice.below(5000))).await;
             return;
         }
+
         for (group, ledger) in &groups {
             owned(group).await;
             self.check(group.id(), ledger);
         }
+
         let unknown = Arc::new(Mutex::new(0));
         for (group, _) in &groups {
             for client in 0..3 {
@@ -121,6 +125,7 @@ impl World {
                 ));
             }
         }
+
         if self.dice.once_in(3) {
             self.checkpoints.fail_after(self.dice.below(20));
         }
@@ -128,6 +133,7 @@ impl World {
             self.log.fail_after(self.dice.below(60));
         }
         sleep(Duration::from_millis(self.dice.below(400))).await;
+
         for (group, ledger) in &groups {
             if matches!(*group.role().borrow(), Role::Owner { .. })
                 && group.read_index(Instant::now() + Duration::from_secs(1)).await.is_ok()
@@ -135,6 +141,7 @@ impl World {
                 self.check(group.id(), ledger);
             }
         }
+
         self.seen.unknown += *unknown.lock();
         let first = |id: GroupId| {
             sojourn_cluster::LogStore::bounds(&*self.log, id).map_or(0, |(first, _)| first)

@@ -35,8 +35,8 @@ async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     let begin =
         proto::SnapshotBegin { vote: Some(vote), cover: Some(cover), id: "from afar".to_owned() };
     out.parts.send(SnapshotPart::Begin(begin)).await.expect("there is room");
-    let answer = tokio::time::timeout_at(soon(), out.answers.recv()).await;
-    let answer = answer.expect("in time").expect("an answer");
+    let received = tokio::time::timeout_at(soon(), out.answers.recv()).await;
+    let answer = received.expect("in time").expect("an answer");
     (out, answer.expect("no error"))
 }
 
@@ -104,6 +104,7 @@ fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
         let giver = giver(world).await;
         let (out, answer) = begun(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
+
         // Simulate a slow disk on the receiver, so that all parts arrive before the first is
         // stored.
         let chronicle = world.node(1).keeper.chronicle.clone();
@@ -116,11 +117,13 @@ fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
             drop(held);
         });
         wait.recv().expect("it is locked");
+
         for _ in 0..40 {
             let piece = SnapshotPart::History(Bytes::new());
             out.parts.send(piece).await.expect("there is room");
         }
         drop(out);
+
         go.send(()).expect("it waits");
         slow.await.expect("it ends");
         taken_again(&giver).await;

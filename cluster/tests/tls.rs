@@ -134,6 +134,7 @@ fn frames_snapshots_and_services_go_with_tls() {
     let authority = Authority::new("one");
     let dir = folder();
     let tls = authority.issue(dir.path(), "127.0.0.1");
+
     world(async |world| {
         *world = World::new();
         world.tls = Some(tls);
@@ -142,6 +143,7 @@ fn frames_snapshots_and_services_go_with_tls() {
             world.start(id, Part::Voter(vec![1, 2, 3])).await;
         }
         world.settled().await;
+
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.say("before").await;
@@ -153,6 +155,7 @@ fn frames_snapshots_and_services_go_with_tls() {
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
+
         // The missing entries have been purged, so the node needs a snapshot.
         world.restart(away).await;
         world.agree().await;
@@ -169,13 +172,16 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     let mixed = folder();
     let named = folder();
     let one = Node::open(1, Some(authority.issue(here.path(), "127.0.0.1"))).await;
+
     let none = without_certificate(&one, &authority).await.expect_err("refused");
     assert!(none.to_string().contains("CertificateRequired"), "{none}");
     until("it is counted", || one.transport.figures().strangers == 1).await;
+
     // With different authorities, neither side trusts the other.
     let two = Node::open(2, Some(other.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
     two.cannot_reach("the other side's certificate is not accepted: UnknownIssuer").await;
+
     // This node trusts both authorities, but node 1 does not trust its certificate.
     let tls = other.issue(mixed.path(), "127.0.0.1");
     std::fs::write(&tls.ca, [other.0.pem(), authority.0.pem()].concat()).expect("written");
@@ -184,14 +190,17 @@ async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     three
         .cannot_reach("the other side rejected this node's certificate or TLS settings: UnknownCA")
         .await;
+
     // A certificate for another host.
     let four = Node::open(4, Some(authority.issue(named.path(), "elsewhere.example"))).await;
     one.transport.set_address(4, Some(four.address()));
     one.cannot_reach("NotValidForName").await;
+
     // The other direction works, for both Raft traffic and additional services.
     four.transport.set_address(1, Some(one.address()));
     four.reaches().await;
     four.asks(1).await;
+
     for node in [one, two, three, four] {
         node.host.close().await;
     }
@@ -211,8 +220,8 @@ async fn both_sides_report_a_tls_mismatch() {
     // Calls to the port's other services report the mismatch too.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let channel = dialer.channel_to(&with.address()).expect("an address");
-    let refused = HealthClient::new(channel).check(HealthCheckRequest::default()).await;
-    let refused = refused.expect_err("refused");
+    let refused =
+        HealthClient::new(channel).check(HealthCheckRequest::default()).await.expect_err("refused");
     let mut texts = vec![refused.to_string()];
     let mut cause = std::error::Error::source(&refused);
     while let Some(inner) = cause {
@@ -237,6 +246,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     two.transport.set_address(1, Some(one.address()));
     two.reaches().await;
     let figures = |node: &Node| node.transport.figures().tls.expect("with TLS");
+
     // Install a certificate that does not match the key. A failed handshake triggers an immediate
     // reload.
     let cert = here.path().join("cert.pem");
@@ -248,9 +258,11 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     assert!(why.contains("cert.pem") && why.contains("key.pem"), "{why}");
     assert_eq!(figures(&one).reloads, 0);
     two.asks(1).await;
+
     std::fs::write(&cert, good).expect("written");
     without_certificate(&one, &old).await.expect_err("refused");
     until("it is whole again", || figures(&one).refused.is_none()).await;
+
     // Replace all the files, including the authority's. Existing connections stay open.
     new.issue(here.path(), "127.0.0.1");
     new.issue(there.path(), "127.0.0.1");
@@ -260,10 +272,12 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     assert!(now.to_string().contains("CertificateRequired"), "{now}");
     let before = without_certificate(&one, &old).await.expect_err("refused");
     assert!(before.to_string().contains("UnknownIssuer"), "{before}");
+
     // New connections use the new files.
     one.transport.set_address(2, Some(two.address()));
     one.reaches().await;
     one.asks(2).await;
+
     for node in [one, two] {
         node.host.close().await;
     }

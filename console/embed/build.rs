@@ -81,6 +81,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
         // Drop files that have been deleted since the last build.
         let _ = fs::remove_dir_all(work.join(source));
     }
+
     // Watching the whole directory also catches new examples, which no source file names.
     println!("cargo::rerun-if-changed=examples");
     let described = fs::read(schemas).map_err(|e| format!("the schemas: {e}"))?;
@@ -89,6 +90,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
         let copied = copy(here, Path::new(source), work);
         sources = sources.wrapping_add(copied.map_err(|e| format!("{source}: {e}"))?);
     }
+
     let dist = work.join("dist");
     let made = work.join("made-from");
     let sources = format!("{sources:016x}");
@@ -96,6 +98,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
         return Ok(dist);
     }
     let _ = fs::remove_file(&made);
+
     let lock = fs::read(here.join("package-lock.json")).map_err(text)?;
     let installed = work.join("node_modules/.sojourn-lock");
     if fs::read(&installed).ok().as_ref() != Some(&lock) {
@@ -112,6 +115,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
         npm(work, schemas, &install)?;
         fs::write(&installed, &lock).map_err(text)?;
     }
+
     npm(work, schemas, &["run", "build"])?;
     fs::write(&made, sources).map_err(text)?;
     Ok(dist)

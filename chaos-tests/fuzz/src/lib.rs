@@ -250,6 +250,7 @@ pub fn stored(data: &[u8]) {
     let Some((which, rest)) = data.split_first() else {
         return;
     };
+
     let bytes = Bytes::copy_from_slice(rest);
     match which % 7 {
         0 => {

@@ -45,6 +45,7 @@ pub fn journey(version: u32) -> String {
         })
         .collect::<String>()
     };
+
     let entries: String = KINDS.iter().map(|(kind, _)| format!("  - on: {kind}\n")).collect();
     let mut text =
         format!("journey: {JOURNEY}\ntitle: Version {version}\nentry:\n{entries}stages:\n");
@@ -138,6 +139,7 @@ impl Shared {
         let begun = self.now();
         let pending = client.enqueue(signal.clone()).await;
         let shared = self.clone();
+
         async move {
             let answer = match pending {
                 Ok(pending) => pending.await,
@@ -155,6 +157,7 @@ impl Shared {
                 wrong,
             };
             locked(&shared.history).attempts.push(attempt);
+
             if answer.recorded().is_some() {
                 let mut given = locked(&shared.given);
                 if given.len() == REMEMBERED {
@@ -210,6 +213,7 @@ impl Clients {
             .map(|s| Ok(Client::builder(s).connect_lazy()?))
             .collect::<Result<Vec<Client>>>()
             .context("clients of the cluster")?;
+
         let shared = Arc::new(Shared {
             begun: Instant::now(),
             history: Mutex::default(),
@@ -221,6 +225,7 @@ impl Clients {
             stop: watch::channel(false).0,
             hook,
         });
+
         let mut workers = JoinSet::new();
         let pause = Duration::from_secs_f64(load.workers as f64 / load.rate.max(0.1));
         for number in 0..load.workers {

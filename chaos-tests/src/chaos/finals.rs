@@ -29,6 +29,7 @@ pub async fn read(
     let deadline = Instant::now() + patience;
     let mut finals = Finals { ahead: crate::faults::micros(ahead), ..Finals::default() };
     let mut open: Vec<usize> = (0..history.customers.len()).collect();
+
     loop {
         let read = stream::iter(open.clone()).map(|customer| async move {
             let client = &clients[customer % clients.len().max(1)];
@@ -46,6 +47,7 @@ pub async fn read(
         }
         tokio::time::sleep(AGAIN).await;
     }
+
     finals.got = hook.got();
     finals.read_at = jiff::Timestamp::now().as_microsecond();
     Ok(finals)

@@ -113,6 +113,7 @@ impl Nemesis {
             // the OS error text.
             (self.named(place), &["sync", "Input/output error"])
         };
+
         let ended = self.cluster.ended(place).await;
         let faults = self.cluster.faults(place)?;
         faults.room(None)?;
@@ -138,6 +139,7 @@ impl Nemesis {
                 "went on, and was killed".into()
             }
         };
+
         let since = self.cluster.stderr_length(place);
         self.cluster.begin_again(place)?;
         if let Some(status) = self.cluster.serves_or_ended(place).await? {
@@ -162,9 +164,11 @@ impl Nemesis {
         } else {
             self.cluster.kill(place)?;
         }
+
         let data = self.cluster.node(place).data();
         let damaged = damage(&data, draw)?;
         let what = format!("{}: {damaged}", self.named(place));
+
         let since = self.cluster.stderr_length(place);
         self.cluster.begin_again(place)?;
         let ended = match self.cluster.serves_or_ended(place).await? {
@@ -201,6 +205,7 @@ impl Nemesis {
                 Some(self.cluster.ended(place).await?)
             }
         };
+
         let words = self.cluster.last_error(place, since).await?;
         let code = ended.and_then(|status| status.code());
         let names = words.contains(&data.display().to_string());
@@ -279,6 +284,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
     let path = *of_kind
         .get(spread as usize % of_kind.len().max(1))
         .context("there is no file to damage")?;
+
     let mut bytes = std::fs::read(path)?;
     let place = (spread as usize).checked_rem(bytes.len()).unwrap_or_default();
     let how = match (draw.how / 2) % 4 {
@@ -299,6 +305,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
             Some(format!("byte {place} turned over"))
         }
     };
+
     let shown = path.strip_prefix(data).unwrap_or(path).display().to_string();
     let Some(how) = how else {
         std::fs::remove_file(path)?;
@@ -323,6 +330,7 @@ mod tests {
                 std::fs::create_dir_all(path.parent().context("a folder")?)?;
                 std::fs::write(path, vec![7; size])?;
             }
+
             let draw = Draw {
                 who: 0,
                 other: draw % 3,
@@ -330,6 +338,7 @@ mod tests {
                 lasts: Duration::ZERO,
             };
             let outcome = damage(folder.path(), &draw)?;
+
             let differ: Vec<&str> = whole
                 .iter()
                 .filter(|(name, size)| {

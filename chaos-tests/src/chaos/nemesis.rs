@@ -113,6 +113,7 @@ impl Nemesis {
         let mut undo = Vec::new();
         let mut things = vec![(step.kind, step.draw)];
         things.extend(step.beside);
+
         let mut outcomes = Vec::new();
         let mut failed = None;
         for (kind, draw) in &things {
@@ -138,6 +139,7 @@ impl Nemesis {
                 tokio::time::sleep(draw.lasts).await;
             }
         }
+
         let undone = self.undo(undo).await;
         let took = self.begun.elapsed().saturating_sub(at);
         for (kind, what, came) in outcomes {
@@ -147,6 +149,7 @@ impl Nemesis {
             }
             self.injected.push(Injected { at, took, kind, what, came });
         }
+
         if let Some(error) = failed {
             return Err(error.context(step.kind.words()));
         }
@@ -220,6 +223,7 @@ impl Nemesis {
         let no_target = || Ok(("no node is left to hit".to_owned(), "nothing".to_owned()));
         let lasts = format!("{:.1} s", draw.lasts.as_secs_f64());
         let healed = "healed".to_owned();
+
         Ok(match kind {
             Kind::Kill => {
                 let Some(place) = self.next_target(draw.who) else {
@@ -283,6 +287,7 @@ impl Nemesis {
         let mut all: Vec<usize> = self.members.iter().copied().collect();
         let count = all.len().max(1);
         all.rotate_left(draw.who as usize % count);
+
         let ids = |places: &[usize]| {
             let ids: Vec<String> = places.iter().map(|p| self.cluster.id(*p).to_string()).collect();
             ids.join(", ")
@@ -292,6 +297,7 @@ impl Nemesis {
         };
         let both =
             |one: &[usize], other: &[usize]| [across(one, other), across(other, one)].concat();
+
         match kind {
             Kind::Bridge => {
                 let (bridge, rest) = all.split_at(1);

@@ -62,6 +62,7 @@ fn write_report(
         plan.clients,
         plan.load.rate,
     )?;
+
     writeln!(text, "## What was done\n")?;
     writeln!(text, "| what | times |\n| --- | --- |")?;
     let mut times: BTreeMap<Kind, usize> = BTreeMap::new();
@@ -71,6 +72,7 @@ fn write_report(
     for (kind, count) in times {
         writeln!(text, "| {} | {count} |", kind.words())?;
     }
+
     writeln!(text, "\n## What was seen\n")?;
     answers(text, history)?;
     match outcome.healed {
@@ -85,24 +87,11 @@ fn write_report(
         let Checked { promise, looked_at, broken } = checked;
         writeln!(text, "| {promise} | {looked_at} | {} |", broken.len())?;
     }
+
     if outcome.worst().is_some() {
-        writeln!(text, "\n## What is broken\n")?;
-        for finding in &outcome.findings {
-            writeln!(text, "- {:?}: {}", finding.about, short(&finding.text, 10 * LETTERS))?;
-        }
-        for checked in outcome.safety.iter().chain(&outcome.liveness) {
-            for one in checked.broken.iter().take(SHOWN) {
-                writeln!(text, "- {}", short(one, 10 * LETTERS))?;
-            }
-            if checked.broken.len() > SHOWN {
-                writeln!(text, "- and {} more of this promise", checked.broken.len() - SHOWN)?;
-            }
-        }
-        writeln!(text, "\nThe nodes' folders, and `history.txt` in the first:\n")?;
-        for folder in &outcome.evidence {
-            writeln!(text, "- `{}`", folder.display())?;
-        }
+        write_violations(text, outcome)?;
     }
+
     writeln!(text, "\n## Step by step\n")?;
     writeln!(
         text,
@@ -118,6 +107,26 @@ fn write_report(
             short(&one.what, LETTERS),
             short(&one.came, LETTERS)
         )?;
+    }
+    Ok(())
+}
+
+fn write_violations(text: &mut String, outcome: &Outcome) -> std::fmt::Result {
+    writeln!(text, "\n## What is broken\n")?;
+    for finding in &outcome.findings {
+        writeln!(text, "- {:?}: {}", finding.about, short(&finding.text, 10 * LETTERS))?;
+    }
+    for checked in outcome.safety.iter().chain(&outcome.liveness) {
+        for one in checked.broken.iter().take(SHOWN) {
+            writeln!(text, "- {}", short(one, 10 * LETTERS))?;
+        }
+        if checked.broken.len() > SHOWN {
+            writeln!(text, "- and {} more of this promise", checked.broken.len() - SHOWN)?;
+        }
+    }
+    writeln!(text, "\nThe nodes' folders, and `history.txt` in the first:\n")?;
+    for folder in &outcome.evidence {
+        writeln!(text, "- `{}`", folder.display())?;
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -
             // A signal that matches no customer is not stored, so its receipt cannot be fetched.
             continue;
         }
+
         let kept =
             client.receipt(customer, &given.source, &given.signal_id).await.with_context(|| {
                 format!("signal {} of {customer} was acknowledged", given.signal_id)

@@ -61,6 +61,7 @@ pub fn acted(
             _ => {}
         }
     }
+
     let mut arrived: BTreeMap<u64, &Got> = BTreeMap::new();
     for one in got {
         // An idempotency key has the form `EXECUTION.EVENT_NUMBER.ACTION_INDEX`.
@@ -75,6 +76,7 @@ pub fn acted(
         let Some((at, body)) = actions.get(&number) else {
             anyhow::bail!("{customer}: {} arrived and is not in the timeline", one.key);
         };
+
         ensure!(
             *at <= one.at + ahead,
             "{customer}: {} arrived at {} and was decided at {at}",
@@ -95,6 +97,7 @@ pub fn acted(
             one.key
         );
     }
+
     for number in done {
         // Only webhooks must have arrived. Other actions, such as `log`, send nothing.
         if actions.contains_key(&number) {

@@ -35,6 +35,7 @@ pub fn all(history: &History, finals: &Finals) -> Vec<Checked> {
     let acknowledged = history.attempts.iter().filter(|a| a.answer.recorded().is_some());
     let answered = acknowledged.count();
     let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
+
     vec![
         Checked {
             promise: "acknowledged is never lost, and stays in order",

@@ -34,6 +34,7 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
         if let Some(cause) = cause {
             ensure!(causes.insert(cause.clone()), "{customer}: {cause} was applied twice");
         }
+
         for part in &entry.parts {
             for event in &part.events {
                 // An event without an execution records a refused entry, and is not part of any

@@ -35,9 +35,11 @@ pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntr
         _ => "",
     };
     ensure!(id == receipt.signal_id, "{name}: its decision is that of {id:?}");
+
     let position = entry.position.map(|p| (p.shard, p.index));
     let says = receipt.position.map(|p| (p.shard, p.index));
     ensure!(position == says, "{name} says {says:?}, it is at {position:?}");
+
     ensure!(
         receipt.parts.len() == entry.parts.len(),
         "{name} has {} parts, its decision {}",

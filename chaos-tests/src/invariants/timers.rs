@@ -78,6 +78,7 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
             _ => {}
         }
     }
+
     if !ended {
         for (key, due) in &armed {
             let done = fired.iter().any(|f| (f.visit, f.place.clone(), f.round) == *key);

@@ -42,12 +42,14 @@ impl Simulation {
             if self.clients[at].rests_until > self.now {
                 continue;
             }
+
             let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
             // Usually call the owner, but sometimes a random node, which may be a stale owner.
             let node = match self.owner(group) {
                 Some(owner) if !self.dice.once_in(4) => owner,
                 _ => 1 + self.dice.below(self.plan.nodes),
             };
+
             let life = self.nodes.get(&node).and_then(Node::life);
             let call = if self.common.is_some() && group != GroupId::CATALOG {
                 self.call_shard(group, node).map(Calling::Shard)
@@ -76,6 +78,7 @@ impl Simulation {
         let lists = replica.list()?.clone();
         let clock = node.clock();
         let record = self.record.clone();
+
         if reads {
             let call = record.begin(group, node.id, Request::Read { list }, self.now);
             node.spawn(async move {
@@ -89,6 +92,7 @@ impl Simulation {
             });
             return Some(call);
         }
+
         let id = self.next_id;
         self.next_id += 1;
         let append = Append { list, id };

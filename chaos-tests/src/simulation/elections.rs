@@ -109,6 +109,7 @@ impl Simulation {
         let (owned, others): (Vec<GroupId>, Vec<GroupId>) =
             self.groups.iter().partition(|id| self.owner(**id) == Some(victim));
         let before = self.roles(&others);
+
         let (fault, seconds) = self.disable(victim)?;
         let deadline = self.now + seconds * SECOND;
         while let Some(group) =
@@ -125,6 +126,7 @@ impl Simulation {
                 || !owned.iter().any(|id| self.nodes[&victim].owns(*id)),
             "node {victim} still acts as an owner after {fault}"
         );
+
         self.net.set_stuck(None);
         self.end_faults()?;
         self.run_for(5 * SECOND);

@@ -73,8 +73,10 @@ impl Simulation {
     }
 
     fn replace_voter(&mut self, group: GroupId) {
-        let newcomer = self.some_spare(group);
-        let (Some(newcomer), Some(owner)) = (newcomer, self.owner(group)) else {
+        let Some(newcomer) = self.some_spare(group) else {
+            return;
+        };
+        let Some(owner) = self.owner(group) else {
             return;
         };
         if self.moves.under_way.contains_key(&group) {
@@ -88,6 +90,7 @@ impl Simulation {
         if members.changing || !members.learners.is_empty() {
             return;
         }
+
         let leaves = self.dice.below(members.voters.len() as u64) as usize;
         let mut wanted = members.voters.clone();
         let lost = self.moves.lost.and_then(|lost| members.voters.get(&lost));
@@ -95,11 +98,12 @@ impl Simulation {
             wanted.remove(leaves);
         }
         wanted.insert(newcomer);
-        let node = self.nodes.get_mut(&newcomer);
-        if let Some(node) = node {
+
+        if let Some(node) = self.nodes.get_mut(&newcomer) {
             node.parts.insert(group, Part::Joins);
             node.take_part(group);
         }
+
         let begun = Move {
             wanted,
             newcomer,
@@ -158,6 +162,7 @@ impl Simulation {
             return false;
         }
         change.look_at = self.now + LOOK;
+
         let Some(owner) = self.owner(group) else {
             return false;
         };
@@ -167,11 +172,13 @@ impl Simulation {
         let Some(replica) = node.replica(group) else {
             return false;
         };
+
         let members = replica.group.members();
         let is_learner = members.learners.contains(&change.newcomer);
         if members.voters == change.wanted && members.learners.is_empty() && !members.changing {
             return self.let_go(group, change, owner);
         }
+
         let over = Arc::new(Mutex::new(false));
         change.asked = Some((owner, node.life(), over.clone()));
         let wanted = change.wanted.clone();
@@ -208,6 +215,7 @@ impl Simulation {
         let Some(replica) = node.replica(group) else {
             return false;
         };
+
         if !*change.confirmed.lock() {
             let over = Arc::new(Mutex::new(false));
             let confirmed = change.confirmed.clone();
@@ -227,6 +235,7 @@ impl Simulation {
             });
             return false;
         }
+
         let wanted = change.wanted.clone();
         let leaving: Vec<NodeId> = self
             .nodes

@@ -69,6 +69,37 @@ impl Simulation {
             self.start(id)?;
         }
         self.restart_failed()?;
+
+        self.inject_crashes_and_pauses();
+        self.inject_slow_disks(now);
+        self.inject_partition(now);
+        self.inject_store_failures(now);
+
+        if self.happens(self.plan.transfers) {
+            self.transfer();
+        }
+        if self.happens(self.plan.moves) {
+            self.begin_move();
+        }
+        if self.outage_happens(self.plan.losses) {
+            let id = self.some_node();
+            self.lose_disk(id);
+        }
+        if self.outage_happens(self.plan.damage) {
+            self.damage_disk();
+        }
+        if self.happens(self.plan.backups) {
+            self.back_up();
+        }
+        self.hand_over_if_impaired();
+        if self.happens(self.plan.clock_jumps) {
+            self.jump_clock();
+        }
+        self.publish();
+        Ok(())
+    }
+
+    fn inject_crashes_and_pauses(&mut self) {
         if self.outage_happens(self.plan.crashes) {
             let id = self.some_node();
             self.cut_power(id, "power cut");
@@ -83,6 +114,10 @@ impl Simulation {
             let micros = self.dice.below(SHORT_FREEZE);
             self.pause(id, micros, "frozen briefly");
         }
+    }
+
+    /// Ends the current slowdown when it is due, and may slow one disk or all of them.
+    fn inject_slow_disks(&mut self, now: u64) {
         if self.nemesis.slow_until.take_if(|until| *until <= now).is_some() {
             self.nodes.values().for_each(|node| node.delay_writes(0));
         }
@@ -96,6 +131,10 @@ impl Simulation {
             self.nemesis.slow_until = Some(now + 500_000 + self.dice.below(8_000_000));
             self.count("disks slowed");
         }
+    }
+
+    /// Heals the current partition when it is due, and may start another.
+    fn inject_partition(&mut self, now: u64) {
         if self.nemesis.cut_until.is_some_and(|until| until <= now) {
             self.nemesis.cut_until = None;
             self.net.set_cut(BTreeSet::new());
@@ -112,6 +151,10 @@ impl Simulation {
             self.nemesis.cut_until = Some(now + 300_000 + self.dice.below(6_000_000));
             self.count("wires cut");
         }
+    }
+
+    /// May make a log, history store or checkpoint store fail, and repairs checkpoint stores when due.
+    fn inject_store_failures(&mut self, now: u64) {
         if self.outage_happens(self.plan.disks) {
             let id = self.some_node();
             let after = self.dice.below(30);
@@ -141,28 +184,6 @@ impl Simulation {
             self.nemesis.stores_until = Some(now + self.dice.below(3_000_000));
             self.count("checkpoints refused");
         }
-        if self.happens(self.plan.transfers) {
-            self.transfer();
-        }
-        if self.happens(self.plan.moves) {
-            self.begin_move();
-        }
-        if self.outage_happens(self.plan.losses) {
-            let id = self.some_node();
-            self.lose_disk(id);
-        }
-        if self.outage_happens(self.plan.damage) {
-            self.damage_disk();
-        }
-        if self.happens(self.plan.backups) {
-            self.back_up();
-        }
-        self.hand_over_if_impaired();
-        if self.happens(self.plan.clock_jumps) {
-            self.jump_clock();
-        }
-        self.publish();
-        Ok(())
     }
 
     /// Runs without faults until the cluster has recovered. Returns the conditions that are still

@@ -201,11 +201,13 @@ impl Net {
             if first.key().0 > now {
                 break;
             }
+
             let (key, envelope) = first.remove_entry();
             if paused.contains(&envelope.to) {
                 held.push((key, envelope));
                 continue;
             }
+
             let direction = (envelope.from, envelope.to);
             let is_call = matches!(envelope.message, Message::Question { .. } | Message::Begin(_));
             if state.cut.contains(&direction) || (is_call && state.blocked.contains(&direction)) {
@@ -217,6 +219,7 @@ impl Net {
                 }
                 continue;
             }
+
             state.delivered += 1;
             let (serve, handle) = match state.ports.get(&envelope.to) {
                 Some(port) => {
@@ -267,6 +270,7 @@ impl Net {
                 let Some(stream) = state.streams.get_mut(&id) else {
                     return;
                 };
+
                 let (parts, mut arriving) = mpsc::unbounded_channel();
                 stream.parts = Some(parts);
                 let (into, taken) = mpsc::channel(PARTS);
@@ -278,12 +282,14 @@ impl Net {
                         }
                     }
                 });
+
                 let net = self.clone();
                 handle.spawn(async move {
                     while let Some(answer) = replies.recv().await {
                         net.send(to, from, Message::StreamAnswer(id, answer));
                     }
                 });
+
                 let taking = SnapshotIn { parts: taken, answers };
                 handle.spawn(async move { serve.take_snapshot(from, taking).await });
             }
@@ -351,6 +357,7 @@ impl Net {
             state.send(from, to, Message::Begin(id));
             id
         };
+
         let net = self.clone();
         tokio::spawn(async move {
             while let Some(part) = given.recv().await {
@@ -358,6 +365,7 @@ impl Net {
             }
             net.send(from, to, Message::PartsEnd(id));
         });
+
         let net = self.clone();
         tokio::spawn(async move {
             while let Some(answer) = arriving.recv().await {

@@ -194,6 +194,7 @@ impl Node {
             checkpoints: self.checkpoints.clone(),
             executor: running.clone(),
         };
+
         // Scale the byte limits up for shards, whose log entries are several times larger than
         // those of lists.
         let scale = if self.common.is_some() { 6 } else { 1 };
@@ -206,6 +207,7 @@ impl Node {
             keep_log_bytes: 2_000 * scale * dice.below(3),
             ..HostConfig::default()
         };
+
         let started = runtime.block_on(async { Instant::now() });
         let ticks_from = started + Duration::from_micros(dice.below(50_000));
         tick_from(ticks_from);
@@ -214,6 +216,7 @@ impl Node {
         let host = runtime
             .block_on(Host::open_with_among(cfg, env, transport))
             .with_context(|| format!("node {} does not open", self.id))?;
+
         let shards = self.common.clone().map(|common| {
             let clock = clock_of(now, started);
             let begun = NodeShards::begin(
@@ -225,6 +228,7 @@ impl Node {
             );
             runtime.block_on(begun).map(Arc::new)
         });
+
         self.lives += 1;
         self.run = Some(Run {
             shards: shards.transpose()?,
@@ -255,6 +259,7 @@ impl Node {
         let Some(part) = self.parts.get(&id).cloned() else {
             return;
         };
+
         let host = run.host.clone();
         let replicas = run.replicas.clone();
         let record = self.record.clone();
@@ -287,8 +292,8 @@ impl Node {
             });
             return;
         }
+
         let chronicle = self.chronicles.entry(id).or_default().clone();
-        let record_ = record.clone();
         run.runtime.spawn(async move {
             while again && host.close_group(id).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
@@ -297,12 +302,14 @@ impl Node {
                 // The replica has been removed in the meantime.
                 return;
             }
-            let list = List::new(node, id, chronicle, record_.clone());
-            let shard = shards.as_ref().map(|g| g.machine(id, &record_, node));
+
+            let list = List::new(node, id, chronicle, record.clone());
+            let shard = shards.as_ref().map(|g| g.machine(id, &record, node));
             let machine: Arc<dyn Machine> = match &shard {
                 Some(shard) => shard.clone(),
                 None => list.clone(),
             };
+
             let opened = match part {
                 Part::Begins(voters) => host.open_group(id, machine, voters).await,
                 Part::Joins | Part::Leaves => host.join_group(id, machine, 0).await,
@@ -316,6 +323,7 @@ impl Node {
                     return;
                 }
             };
+
             let mut role = group.role();
             let state = match shards.zip(shard) {
                 Some((shards, shard)) => {
@@ -325,6 +333,7 @@ impl Node {
                 None => ReplicaState::List(list),
             };
             replicas.lock().insert(id, Replica { group, state });
+
             loop {
                 let now = role.borrow_and_update().clone();
                 if let Role::Owner { term, .. } = now {

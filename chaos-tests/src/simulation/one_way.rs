@@ -52,6 +52,7 @@ impl Simulation {
             .map(|other| if is_inbound { (*other, victim) } else { (victim, *other) });
         self.net.set_blocked(calls.collect());
         self.count("one-way takeover");
+
         let deadline = self.now + TAKEN_OVER_WITHIN;
         let mut unserved_at = self.now;
         while self.now < unserved_at + STABLE_FOR {
@@ -71,6 +72,7 @@ impl Simulation {
                 }
             }
         }
+
         self.net.set_blocked(BTreeSet::new());
         Ok(None)
     }

@@ -103,12 +103,14 @@ impl Plan {
         let stores = rate(5_000);
         let transfers = rate(1_500);
         let moves = rate(3_000);
+
         let wires = match dice.below(4) {
             0 => Wires::GOOD,
             1 => Wires { least: 500, more: 20_000, lost: 0, twice: 20 },
             2 => Wires { lost: 5 + dice.below(60), twice: 50, ..Wires::GOOD },
             _ => Wires { least: 1_000, more: 120_000, lost: 40, twice: 10 },
         };
+
         Plan {
             of: Of::Lists,
             seed,

@@ -98,6 +98,7 @@ pub fn shrink(plan: &Plan, mut is_broken: impl FnMut(&Plan) -> bool) -> Vec<Sett
     let mut least = plan.clone();
     let mut settings = Vec::<Setting>::new();
     let mut runs = 0;
+
     loop {
         let mut smaller = false;
         for name in NAMES {
@@ -110,6 +111,7 @@ pub fn shrink(plan: &Plan, mut is_broken: impl FnMut(&Plan) -> bool) -> Vec<Sett
                 if runs == RUNS {
                     return settings;
                 }
+
                 runs += 1;
                 if is_broken(&tried) {
                     least = tried;
@@ -136,12 +138,14 @@ mod tests {
         for name in NAMES.iter().filter(|n| **n != "wires") {
             set(&mut plan, (name, 4_000));
         }
+
         let mut runs = 0;
         let needs = |plan: &Plan| plan.moves > 0 && plan.clients >= 5 && plan.fault_phase >= 900;
         let settings = shrink(&plan, |plan| {
             runs += 1;
             needs(plan)
         });
+
         let mut least = plan.clone();
         for setting in &settings {
             set(&mut least, *setting);

@@ -78,6 +78,7 @@ impl Simulation {
             if members.changing {
                 waits.push(format!("the voters of {group} are between two sets"));
             }
+
             let applied = *replica.group.applied().borrow();
             let all = replica.hash();
             for member in members.voters.iter().chain(&members.learners) {
@@ -94,7 +95,25 @@ impl Simulation {
                 }
             }
         }
+
         // Each group must have served a write and a read since the faults ended.
+        let answered = self.answered_since_faults();
+
+        if waits.is_empty() {
+            waits = self.left_to_do();
+        }
+        for group in &self.groups {
+            for (append, what) in [(true, "append"), (false, "read")] {
+                if !answered.contains(&(*group, append)) {
+                    waits.push(format!("no {what} of {group} was answered since"));
+                }
+            }
+        }
+        waits
+    }
+
+    /// The groups that have served a write (`true`) or a read (`false`) since the faults ended.
+    fn answered_since_faults(&self) -> BTreeSet<(GroupId, bool)> {
         let since = self.plan.fault_phase * 1_000;
         let mut answered: BTreeSet<(GroupId, bool)> = BTreeSet::new();
         for call in self.record.calls() {
@@ -108,6 +127,7 @@ impl Simulation {
                 _ => {}
             }
         }
+
         if let Some(common) = &self.common {
             for call in common.books.calls() {
                 use shards::books::Answer;
@@ -122,17 +142,7 @@ impl Simulation {
                 }
             }
         }
-        if waits.is_empty() {
-            waits = self.left_to_do();
-        }
-        for group in &self.groups {
-            for (append, what) in [(true, "append"), (false, "read")] {
-                if !answered.contains(&(*group, append)) {
-                    waits.push(format!("no {what} of {group} was answered since"));
-                }
-            }
-        }
-        waits
+        answered
     }
 
     pub(super) fn end(mut self, waits: Vec<String>) -> Ended {
@@ -145,12 +155,14 @@ impl Simulation {
                 Some((*group, owner.replica(*group)?.list()?.all()))
             })
             .collect();
+
         let mut broken = self.record.broken();
         if waits.is_empty() && broken.is_empty() {
             broken.extend(judge::judge(&calls, &finals));
             broken.extend(self.judge_merges());
             broken.extend(self.judge_audiences());
         }
+
         let mut fired = 0;
         let mut settled = 0;
         if let Some(common) = &self.common
@@ -169,6 +181,7 @@ impl Simulation {
                 Err(why) => broken.push(format!("history can be read: {why}")),
             }
         }
+
         let (delivered, lost) = self.net.counts();
         let digest = self.record.digest();
         let digest = match &self.common {
@@ -186,6 +199,7 @@ impl Simulation {
             ..SimulationCounts::default()
         };
         seen.faults.insert("backup restored", self.backups.lock().restored);
+
         for call in &calls {
             match &call.answer {
                 Some((_, Answer::Appended(_))) => seen.acknowledged += 1,
@@ -207,6 +221,7 @@ impl Simulation {
                 Some((_, Answer::Unknown)) | None => seen.unknown += 1,
             }
         }
+
         let verdict = if !broken.is_empty() {
             Verdict::Safety(broken)
         } else if !waits.is_empty() {

@@ -88,6 +88,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
     let mut backups = 0;
     let mut claimed = 0;
     let mut crashes = [0, 0];
+
     for seed in 1..=8 {
         let ended = simulation::run(&Plan {
             merges: 30,
@@ -100,6 +101,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
             "seed {seed}: {:?}; again: cargo run --bin simulation -- --seed {seed} --of shards --set merges=30 --set batches=0 --set clock_jumps=0 --verbose",
             ended.verdict
         );
+
         let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
         linked += count("linked");
         unlinked += count("unlinked");
@@ -108,6 +110,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
         crashes[0] += count("crash after a claim");
         crashes[1] += count("crash before a claim's finish");
     }
+
     ensure!(
         linked > 10 && unlinked > 0 && backups > 0,
         "only {linked} links, {unlinked} unlinks and {backups} backups"
@@ -244,13 +247,12 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
     let mut settled = 0;
     let mut commands = 0;
     let mut published = 0;
+
     let worlds = (without.len() + with.len()) as u64;
     let without = without.iter().map(|seed| {
-        let commands = 0;
-        let publishes = 0;
         let plan = Plan::of_shards(*seed);
         let set = " --set commands=0 --set publishes=0";
-        (Plan { commands, publishes, ..plan }, set)
+        (Plan { commands: 0, publishes: 0, ..plan }, set)
     });
     let commanded = with.iter().map(|seed| (Plan::of_shards(*seed), ""));
     for (plan, set) in without.chain(commanded) {
@@ -262,6 +264,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
             ended.verdict,
             plan.seed
         );
+
         commands += ended.seen.commands;
         published += ended.seen.faults.get("published").copied().unwrap_or(0);
         acknowledged += ended.seen.acknowledged;
@@ -269,6 +272,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
         fired += ended.seen.fired;
         settled += ended.seen.settled;
     }
+
     // Guard against passing because nothing happened.
     ensure!(
         acknowledged > 30 * worlds

@@ -43,6 +43,7 @@ impl IncomingCheckpoint {
                 generation.chunks
             )));
         }
+
         for chunk in chunks {
             if chunk.len() > MAX_CHUNK {
                 return Err(damaged(format!(
@@ -55,6 +56,7 @@ impl IncomingCheckpoint {
             generation.stored_bytes += chunk.len() as u64;
             generation.crc = crc32c::crc32c_append(generation.crc, chunk);
         }
+
         for batch in chunks.chunks(BATCH_CHUNKS) {
             let stored: Vec<Vec<u8>> = batch.iter().map(|chunk| chunk.to_vec()).collect();
             self.store.put_chunks(self.group, generation.number, generation.chunks, &stored)?;

@@ -139,6 +139,7 @@ impl SledStore {
                 return Err(OpenError::io("reading the marker of damaged checkpoints", &marker, e));
             }
         };
+
         loop {
             match Self::try_open(dir, cache_bytes) {
                 Ok(store) => return Ok((store, aside)),
@@ -189,6 +190,7 @@ impl SledStore {
                 *opened = Some(open_sled(&self.dir, self.cache_bytes)?);
             }
         }
+
         let result = match &*self.opened.read() {
             Some(opened) => guarded(doing, || call(opened)),
             None => Err(StoreFault {
@@ -196,6 +198,7 @@ impl SledStore {
                 damaged: false,
             }),
         };
+
         if result.is_err() {
             let failed = self.opened.write().take();
             // Closing tries to flush, and may fail or panic like anything else.
@@ -322,6 +325,7 @@ impl CheckpointStore for SledStore {
         let mut from = Bound::Included(sled::IVec::from(&chunk_key(group, generation, first)));
         let last = sled::IVec::from(&chunk_key(group, generation, u32::MAX));
         let mut reading: Option<Reading> = None;
+
         // Read in batches. An iterator must not outlive the call, because a failure closes sled.
         loop {
             let range = (from, Bound::Included(last.clone()));
@@ -332,6 +336,7 @@ impl CheckpointStore for SledStore {
                 break;
             };
             from = Bound::Excluded(key.clone());
+
             for (key, value) in values {
                 let (_, sequence, begins) = parse_key(&key).ok_or_else(|| {
                     super::fault("found a key that does not belong to a chunk".to_owned())

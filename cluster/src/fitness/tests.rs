@@ -116,6 +116,7 @@ fn only_a_node_that_stays_much_slower_than_its_peers_lags() {
                 }
                 nodes.run(1, |_, _| true, &[]);
             }
+
             for (id, report) in nodes.node(1).reports() {
                 let expected = (slow.contains(&id), lagging.contains(&id));
                 assert_eq!((report.slow, report.lagging), expected, "{name}: node {id}");

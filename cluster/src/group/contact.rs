@@ -105,8 +105,8 @@ impl GroupInner {
 
     /// The last entry that `follower` has acknowledged to this leader.
     fn acknowledged_by(&self, follower: NodeId) -> Option<LogId> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow();
+        let receiver = self.raft.metrics();
+        let metrics = receiver.borrow();
         // The metrics lag, and may still describe a leadership that has ended.
         if metrics.vote != self.log.latest_vote() {
             return None;
@@ -176,7 +176,8 @@ impl GroupInner {
     /// The time since a majority last confirmed this node's leadership, if one ever has.
     pub(super) fn unconfirmed_for(&self) -> Option<Duration> {
         let members = self.raft.metrics().borrow().membership_config.clone();
-        let (contact, now) = (self.contact.lock(), Instant::now());
+        let contact = self.contact.lock();
+        let now = Instant::now();
         let confirmed = |voter: &NodeId| {
             if *voter == self.settings.node {
                 Some(now)

@@ -168,14 +168,17 @@ pub(super) async fn run(group: &GroupInner) {
     let mut listens = LISTEN_FOR + 2 * rank;
     let mut waited = 0_u32;
     let mut lost = 0;
+
     loop {
         let next = Instant::now() + Duration::from_millis(HEARTBEAT_MS);
         tokio::time::sleep_until(together(next)).await;
+
         listens = listens.saturating_sub(1);
         let is_alone = group.is_sole_voter();
         if listens == 0 || is_alone {
             group.stop_listening();
         }
+
         if group.log.latest_vote().committed {
             lost = 0;
         }
@@ -183,6 +186,7 @@ pub(super) async fn run(group: &GroupInner) {
             group.check_followers().await;
             continue;
         }
+
         let silence = group.tick();
         // Skip the wait and the pre-vote if a rival candidate has a shorter log. A rival on an
         // earlier release keeps starting elections without a pre-vote, so it would always be a term
@@ -197,11 +201,13 @@ pub(super) async fn run(group: &GroupInner) {
                 continue;
             }
         }
+
         // openraft ignores the trigger on a learner.
         if *group.campaigns.lock() && !group.log.is_saving_vote() {
             drop(group.raft.trigger().elect().await);
             drop(group.raft.with_raft_state(|_| ()).await);
-            (waited, lost) = (0, DOUBLINGS.min(lost + 1));
+            waited = 0;
+            lost = DOUBLINGS.min(lost + 1);
         }
     }
 }

@@ -94,8 +94,8 @@ impl Group {
 
     /// The last entry replicated to each other member, if known. Empty unless this node leads.
     pub fn progress(&self) -> BTreeMap<NodeId, Option<Position>> {
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow();
+        let receiver = self.inner.raft.metrics();
+        let metrics = receiver.borrow();
         metrics
             .replication
             .iter()
@@ -184,6 +184,7 @@ impl Group {
         self.inner.must_own()?;
         let last = self.inner.log.last();
         let mut metrics = self.inner.raft.metrics();
+
         loop {
             {
                 let now = metrics.borrow_and_update();
@@ -202,6 +203,7 @@ impl Group {
                     Some(_) => {}
                 }
             }
+
             match tokio::time::timeout_at(deadline, metrics.changed()).await {
                 Ok(Ok(())) => {}
                 Ok(Err(_)) => {

@@ -72,6 +72,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     let later = || together(Instant::now() + LOOK_EVERY);
     let mut look = Box::pin(tokio::time::sleep_until(later()));
     let mut unheard = false;
+
     loop {
         let leads = leadership(&metrics.borrow_and_update(), inner.settings.node);
         unheard &= leads.is_ok();
@@ -100,6 +101,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                 });
             }
         }
+
         let again = tokio::select! {
             biased;
             // An idle group would not otherwise notice that the log has failed.
@@ -127,6 +129,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
             break;
         }
     }
+
     inner.role.send_replace(Role::Closed { reason: closed_reason(&inner) });
 }
 

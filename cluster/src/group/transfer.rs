@@ -108,8 +108,8 @@ impl Group {
     pub fn is_near(&self, node: NodeId) -> bool {
         let inner = &*self.inner;
         let last = inner.log.last().map_or(0, |id| id.index);
-        let metrics = inner.raft.metrics();
-        let metrics = metrics.borrow();
+        let receiver = inner.raft.metrics();
+        let metrics = receiver.borrow();
         metrics
             .replication
             .as_ref()
@@ -148,6 +148,7 @@ impl Group {
             }
             Role::Closed { .. } => return Err(TransferError::NotOwner { leader: None }),
         }
+
         let members = self.members();
         if !members.voters.contains(&node) {
             let voters = members.voters;
@@ -161,6 +162,7 @@ impl Group {
             let why = "it has been the leader for less than one lease period".to_owned();
             return Err(TransferError::Late { why });
         }
+
         // Do the unavoidable waiting first, while proposals are still accepted.
         tokio::time::sleep_until(inner.votes_from()).await;
         if tokio::time::timeout_at(deadline, self.near(node)).await.is_err() {
@@ -168,6 +170,7 @@ impl Group {
                 format!("node {node} is more than {NEAR} entries behind, or is not responding");
             return Err(TransferError::Late { why });
         }
+
         {
             let mut before = None;
             inner.transferring.send_if_modified(|to| {
@@ -180,6 +183,7 @@ impl Group {
                 return Err(TransferError::Busy { why });
             }
         }
+
         // A target that cannot call this node cannot request its vote, so it needs the other
         // voters' leases to expire.
         let is_one_way = inner.settings.assessment.lock().is_not_called_by(node);
@@ -188,6 +192,7 @@ impl Group {
         let silence = if silent { SILENT_FOR } else { Duration::ZERO };
         let deadline =
             deadline.min(Instant::now() + CLOSED_WITHIN + silence + inner.time_for_writes(node));
+
         let mut why = "the node does not have every entry yet".to_owned();
         let waiting = self.hand_over(node, silent, &mut why);
         match tokio::time::timeout_at(deadline, waiting).await {
@@ -208,6 +213,7 @@ impl Group {
         let inner = &*self.inner;
         let mut metrics = inner.raft.metrics();
         let mut proposing = inner.proposing.subscribe();
+
         loop {
             let none_under_way = *proposing.borrow_and_update() == 0;
             let (vote, ready) = {
@@ -230,6 +236,7 @@ impl Group {
                     (now.vote, ready.then_some(last))
                 }
             };
+
             if let Some(last) = ready {
                 tokio::time::sleep_until(inner.votes_from()).await;
                 if silent {
@@ -243,6 +250,7 @@ impl Group {
                     // `commit_notice`.
                     tokio::time::sleep(SILENT_FOR + DEFERRED_FOR).await;
                 }
+
                 match self.ask_to_lead(node, &vote, last).await {
                     LeadReply::Campaigns => {}
                     LeadReply::NotYet(refused) => {
@@ -252,6 +260,7 @@ impl Group {
                     }
                     LeadReply::Refuses(why) => return Err(TransferError::Refused { node, why }),
                 }
+
                 "the election is still in progress".clone_into(why);
                 let elected = metrics.wait_for(|now| now.current_leader == Some(node));
                 let within = ELECTED_WITHIN + inner.time_for_writes(node);
@@ -267,6 +276,7 @@ impl Group {
                 }
                 continue;
             }
+
             let more = tokio::select! {
                 changed = metrics.changed() => changed.is_ok(),
                 changed = proposing.changed() => changed.is_ok(),
@@ -275,6 +285,7 @@ impl Group {
                 return Err(TransferError::NotOwner { leader: None });
             }
         }
+
         // Make sure that the published role has changed before returning.
         let mut role = inner.role.subscribe();
         role.wait_for(|role| !matches!(role, Role::Owner { .. } | Role::Leading))

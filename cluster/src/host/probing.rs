@@ -61,16 +61,19 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
             cannot_lead.push(group.id().0);
         }
     }
+
     shared.stats.disk.start_round();
     let disk_stalled = shared.stats.disk.stalled_for().is_some();
     let detours = shared.transport.detours();
     let (due, report, fitness) = {
         let mut assessment = shared.assessment.lock();
-        (assessment.detours, assessment.cannot_lead) = (detours, cannot_lead);
+        assessment.detours = detours;
+        assessment.cannot_lead = cannot_lead;
         assessment.measure(write, late);
         let due = assessment.start_round(&nodes, disk_stalled);
         (due, assessment.report(), assessment.fitness())
     };
+
     for node in due {
         let probe = FrameBody::Probe(report.clone());
         let response = shared.transport.ask(node, GroupId::CATALOG, probe, PROBE_WITHIN);
@@ -84,6 +87,7 @@ fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
             assessment.lock().probed(node, report);
         });
     }
+
     groups.iter().for_each(Group::follow_fitness);
     shared.fitness.send_if_modified(|old| std::mem::replace(old, fitness) != fitness);
 }

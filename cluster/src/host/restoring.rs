@@ -61,27 +61,27 @@ impl Host {
     ) -> Result<(), String> {
         let env = &self.shared.env;
         let node = self.shared.cfg.node;
+
         // Act as if the next entry had changed the membership.
         let at = Position { term: after.term + 1, node, index: after.index + 1 };
         let id = LogId::from(at);
         let members =
             StoredMembership::new(Some(id), Membership::new(vec![BTreeSet::from([node])], ()));
         let cover = format::cover(group.0, Some(id), &members);
+
         let mut cut = machine.cut(at, true);
         let written =
             checkpoint::write(&*env.checkpoints, &Pins::default(), group, cover, None, &mut *cut);
         cut.done(written.is_ok());
         written.map_err(|e| e.to_string())?;
+
         let marks = [
             (MetaKey::Vote, format::encode_vote(&Vote::new(at.term, node))),
             (MetaKey::Committed, format::encode_log_id(&id)),
             (MetaKey::Purged, format::encode_log_id(&id)),
         ];
-        let written = self.shared.writer.write_and_wait(marks.map(|(key, value)| Op::Put {
-            group,
-            key,
-            value,
-        }));
-        futures::executor::block_on(written).map_err(|e| e.to_string())
+        let puts = marks.map(|(key, value)| Op::Put { group, key, value });
+        futures::executor::block_on(self.shared.writer.write_and_wait(puts))
+            .map_err(|e| e.to_string())
     }
 }

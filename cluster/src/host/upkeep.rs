@@ -48,12 +48,14 @@ pub(super) async fn make_checkpoints(
             }
             continue;
         };
+
         group.asked().store(false, Ordering::Release);
         let result = group.checkpoint(keep).await;
         let failed = result.is_err();
         if let Some(tell) = tell {
             drop(tell.send(result));
         }
+
         if failed {
             tokio::time::sleep(AFTER_FAILURE).await;
         }

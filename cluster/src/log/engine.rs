@@ -188,10 +188,12 @@ impl<F: FileSystem> EngineLog<F> {
                 ),
             });
         }
+
         std::fs::create_dir_all(dir)
             .map_err(|e| OpenError::io("creating the log directory", dir, e))?;
         check_lock(dir)?;
         let torn = scan::cut_torn_tail(dir)?;
+
         let text = dir.to_str().ok_or_else(|| OpenError::Config {
             name: "dir".to_owned(),
             why: format!("the path {} is not valid UTF-8", dir.display()),
@@ -209,6 +211,7 @@ impl<F: FileSystem> EngineLog<F> {
             enable_log_recycle: false,
             ..Config::default()
         };
+
         let opened = catch_unwind(AssertUnwindSafe(|| {
             Engine::open_with_file_system(config, Arc::new(SyncedRewrites(system)))
         }));
@@ -251,6 +254,7 @@ impl<F: FileSystem> EngineLog<F> {
                 Op::Clean { group } => batch.add_command(region(*group), Command::Clean),
             }
         }
+
         let _writing = self.writing.lock();
         self.engine.write(&mut batch, true)?;
         Ok(())

@@ -132,6 +132,7 @@ impl GroupLog {
                 .transpose()
                 .map_err(|e| damaged(e.to_string()))
         };
+
         let vote = mark(MetaKey::Vote)
             .map(|bytes| format::decode_vote(&bytes))
             .transpose()
@@ -161,6 +162,7 @@ impl GroupLog {
                 }
                 _ => {}
             }
+
             let bytes =
                 store.read(group, next - 1, next, usize::MAX).map_err(|e| damaged(e.what))?;
             let bytes = bytes
@@ -170,11 +172,13 @@ impl GroupLog {
         } else {
             purged
         };
+
         // The commit position is never saved before its entries, so it can be past the end of the
         // log only after a repair has truncated the log.
         if committed > last {
             committed = last;
         }
+
         let state = GroupLogState {
             left,
             vote,
@@ -358,6 +362,7 @@ impl GroupLog {
         if from >= to {
             return Ok(Vec::new());
         }
+
         let first_recent = state.first_recent();
         let mut entries = Vec::with_capacity(usize::try_from(to - from).unwrap_or(0).min(1024));
         let mut left = max_bytes;
@@ -378,6 +383,7 @@ impl GroupLog {
                 return Ok(entries);
             }
         }
+
         let skip = usize::try_from(from.max(first_recent) - first_recent).unwrap_or(usize::MAX);
         for cached in state.recent.iter().skip(skip) {
             if cached.entry.log_id.index >= to || (left < cached.bytes && !entries.is_empty()) {

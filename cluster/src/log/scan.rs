@@ -172,7 +172,7 @@ pub(crate) fn files(dir: &Path) -> Result<Vec<(FileQueue, u64, PathBuf)>, OpenEr
         let Some(name) = path.file_name().and_then(|n| n.to_str()) else {
             continue;
         };
-        let (Some(digits), Some(suffix)) = (name.get(..16), name.get(16..)) else {
+        let Some((digits, suffix)) = name.split_at_checked(16) else {
             continue;
         };
         let row = match suffix {
@@ -253,6 +253,7 @@ fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
 /// [`OpenError::Damaged`] if valid records follow an invalid one. The file is left unchanged.
 pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
     let files = files(dir)?;
+
     // raft-engine would silently ignore everything before a missing file.
     for pair in files.windows(2) {
         if let [(row, number, _), (next_row, next, path)] = pair
@@ -270,6 +271,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             });
         }
     }
+
     let follows = |row, number| files.iter().any(|(r, n, _)| *r == row && *n < number);
     let mut torn = Vec::new();
     for row in [FileQueue::Append, FileQueue::Rewrite] {
@@ -286,6 +288,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             FileTail::Torn { bytes } => bytes,
             FileTail::Damaged { .. } => return Err(file_damaged(&scan)),
         };
+
         if scan.good_bytes == 0 {
             // The header is synced before the first record, so a longer file with a bad header is
             // corrupt rather than torn.
@@ -302,6 +305,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             torn.push(TornTail { file: path.clone(), offset: scan.good_bytes, bytes });
         }
     }
+
     if !torn.is_empty() {
         sync(dir)?;
     }

@@ -146,6 +146,7 @@ impl LogWriter {
             store,
             stats,
         });
+
         let writer = LogWriter { shared: shared.clone() };
         let thread = match executor {
             Executor::Threads => {

@@ -77,6 +77,7 @@ fn cost(before: &[NodeId], from: NodeId, to: NodeId) -> Cost {
 fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>> {
     let is_end = |node: &NodeId| places.loads[node] + 2 <= places.loads[&start];
     places.loads.keys().find(|node| is_end(node))?;
+
     let mut reached: BTreeMap<NodeId, Step> = BTreeMap::new();
     let mut frontier = BTreeSet::from([start]);
     while !frontier.is_empty() {
@@ -104,11 +105,13 @@ fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>
                 }
             }
         }
+
         let excess = |step: &Step| (places.loads[&step.to] + 1).saturating_sub(places.share);
         if let Some(last) = last_steps.into_iter().min_by_key(|step| (excess(step), *step)) {
             let earlier = |step: &Step| reached.get(&step.from).copied();
             return Some(std::iter::successors(Some(last), earlier).collect());
         }
+
         onward.sort_unstable();
         frontier = onward.iter().map(|step| step.to).collect();
         for step in onward {

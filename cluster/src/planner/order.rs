@@ -36,11 +36,13 @@ pub(super) fn moves(
         if old == voters {
             continue;
         }
+
         let missing = |of: &[NodeId], from: &[NodeId]| -> Vec<NodeId> {
             of.iter().filter(|node| !from.contains(node)).copied().collect()
         };
         let add = missing(voters, old);
         let remove = missing(old, voters);
+
         let live = old.iter().filter(|voter| !dead.contains(voter)).count();
         let need = if !add.is_empty() && live < replicas {
             Need::Lacks(live)
@@ -54,6 +56,7 @@ pub(super) fn moves(
         let voters = voters.clone();
         by_need.entry(need).or_default().push(Move { shard, add, remove, voters });
     }
+
     let mut held = BTreeMap::new();
     let mut owned = BTreeMap::new();
     for shard in (0..before.shards()).map(ShardId) {
@@ -64,6 +67,7 @@ pub(super) fn moves(
             *owned.entry(owner).or_insert(0_i64) += 1;
         }
     }
+
     let mut ordered = Vec::new();
     for mut left in by_need.into_values() {
         while !left.is_empty() {
@@ -81,6 +85,7 @@ pub(super) fn moves(
             else {
                 break;
             };
+
             let next = left.remove(place);
             for node in &next.add {
                 *held.entry(*node).or_default() += 1;

@@ -91,11 +91,13 @@ impl<'a, 'r> Places<'a, 'r> {
         }
         let movable: Vec<usize> = (0..shards.len()).filter(|n| !shards[*n].is_fixed).collect();
         let mut places = Places { ring, share: shards.len() * wanted / loads.len(), shards, loads };
+
         for shard in &movable {
             while let Some(node) = places.surplus(*shard, wanted) {
                 places.remove(*shard, node);
             }
         }
+
         let mut owned: BTreeMap<NodeId, usize> = BTreeMap::new();
         for shard in &places.shards {
             *owned.entry(shard.before[0]).or_default() += 1;
@@ -114,6 +116,7 @@ impl<'a, 'r> Places<'a, 'r> {
                 }
             }
         }
+
         level(&mut places);
         places.shards
     }

@@ -23,6 +23,7 @@ impl Replica {
         if self.closed.load(Ordering::Acquire) || *self.ending.borrow() {
             return Err(CheckpointError::Closed);
         }
+
         let started = Instant::now();
         let (begun, cover, last, replay_bytes) = {
             let mut state = self.state.lock();
@@ -33,6 +34,7 @@ impl Replica {
             if covered == Some(at) && !state.full_next {
                 return Ok(covered);
             }
+
             let base = state.full_next
                 || self.machine.needs_full_cut()
                 || checkpoint::wants_base(state.manifest.as_ref());
@@ -42,10 +44,12 @@ impl Replica {
             state.last_try = started;
             (cut, cover, last, std::mem::take(&mut state.replay_bytes))
         };
+
         let written = match begun {
             Ok(cut) => self.write(cut, cover, last).await,
             Err(why) => Err(CheckpointError::Machine(why)),
         };
+
         let result = {
             let mut state = self.state.lock();
             match written {
@@ -78,6 +82,7 @@ impl Replica {
                 }
             }
         };
+
         self.attempts.send_modify(|n| *n += 1);
         if result.is_ok() {
             self.delete_old().await;

@@ -36,23 +36,26 @@ impl StateMachine {
     ) -> Result<Manifest, CheckpointError> {
         let replica = &*self.replica;
         loop {
-            let of = self.replica.clone();
+            let shared = self.replica.clone();
             let snapshot = snapshot.clone();
             let manifest = manifest.clone();
             let installing = replica.on_store("installing a snapshot", move || {
-                let store = &*of.store;
-                let pins = &of.pins;
+                let store = &*shared.store;
+                let pins = &shared.pins;
                 if snapshot.own {
                     // Restore first, so that a manifest is written only for a snapshot that the
                     // machine accepts.
-                    of.restore(&manifest).map_err(CheckpointError::from)?;
-                    checkpoint::finish(store, of.group, &manifest)?;
+                    shared.restore(&manifest).map_err(CheckpointError::from)?;
+                    checkpoint::finish(store, shared.group, &manifest)?;
                     return Ok(manifest);
                 }
-                let copied = checkpoint::copy(&*snapshot.store, store, pins, of.group, &manifest)?;
-                of.restore(&copied).map_err(CheckpointError::from)?;
+
+                let copied =
+                    checkpoint::copy(&*snapshot.store, store, pins, shared.group, &manifest)?;
+                shared.restore(&copied).map_err(CheckpointError::from)?;
                 Ok(copied)
             });
+
             match installing.await {
                 Err(CheckpointError::Store(why)) if !*replica.ending.borrow() => {
                     tracing::warn!(group = %replica.group, %why, "cannot install a snapshot yet; retrying");
@@ -133,6 +136,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     ) -> Result<(), StorageError> {
         let replica = &*self.replica;
         let _one = replica.one_checkpoint.lock().await;
+
         let manifest = match snapshot.manifest.clone() {
             None => None,
             Some(manifest) => {
@@ -149,6 +153,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 })?)
             }
         };
+
         {
             let mut state = replica.state.lock();
             state.applied = meta.last_log_id;
@@ -158,6 +163,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             state.replay_bytes = 0;
             state.full_next = false;
         }
+
         replica.delete_old().await;
         replica.applied.send_replace(meta.last_log_id.map(Position::from));
         Ok(())

@@ -35,6 +35,7 @@ impl Disk {
                     );
                     return Err(StoreError { what, damaged: true });
                 }
+
                 data.entries.split_off(first);
                 data.entries.extend((*first..).zip(entries.iter().cloned()));
             }

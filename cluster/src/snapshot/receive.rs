@@ -61,13 +61,16 @@ async fn receive_all(
         ));
     }
     group.check_may_follow(vote)?;
+
     let replica = group.replica().clone();
     let _one = replica.try_receive().ok_or("another snapshot is being received")?;
+
     let mine = group.vote();
     let higher = mine.partial_cmp(&vote) == Some(std::cmp::Ordering::Greater);
     if higher || replica.applied_log_id() >= Some(at) {
         return Ok(mine);
     }
+
     let machine = replica.machine();
     let executor = replica.executor();
     let history = {
@@ -78,12 +81,14 @@ async fn receive_all(
         proto::SnapshotWanted { history_upto: history.map(|at| format::position(&at.into())) };
     let gone = |_| "the leader is gone".to_owned();
     answers.send(SnapshotAnswer::Wanted(wanted)).await.map_err(gone)?;
+
     // This replica cannot own the group until its state is complete, so an election would only
     // disrupt the leader.
     let _quiet = group.hold_back();
     let mut received = replica.clone().begin_received().await.map_err(|e| e.to_string())?;
     let mut taken = 0_u64;
     let mut history_done = false;
+
     loop {
         let part = parts.recv().await.ok_or("the stream was interrupted")?;
         match part {
@@ -121,6 +126,7 @@ async fn receive_all(
                         .end(cover, end.chunks, end.crc)
                         .map_err(|e: CheckpointError| e.to_string())
                 });
+
                 let (manifest, pin) = finished.await?;
                 let handle = SnapshotHandle {
                     manifest: Some(manifest),
@@ -130,6 +136,7 @@ async fn receive_all(
                     own: true,
                 };
                 let snapshot = Snapshot { meta, snapshot: Box::new(handle) };
+
                 tracing::info!(group = %group.id(), node = from, id = %begin.id, bytes = taken, "received a snapshot");
                 return group.install(vote, snapshot).await;
             }
@@ -140,6 +147,7 @@ async fn receive_all(
                 return Err("received chunks before the end of the history".to_owned());
             }
         }
+
         answers.send(SnapshotAnswer::TakenBytes(taken)).await.map_err(gone)?;
     }
 }

@@ -1,7 +1,7 @@
 //! Sends a snapshot to another node.
 
 use super::{PART_BYTES, SendOptions};
-use crate::checkpoint::StoreFault;
+use crate::checkpoint::{CheckpointStore, StoreFault};
 use crate::format::{self, Covering, Manifest};
 use crate::id::{GroupId, NodeId, Position};
 use crate::machine::HistoryPieces;
@@ -53,10 +53,11 @@ impl PartStream {
     async fn send(&mut self, part: SnapshotPart, bytes: usize) -> Result<(), Ended> {
         // The limit applies to the average since the start, so the sender can catch up after a
         // pause.
-        let due = self.sent_bytes as f64 / self.bytes_per_second.max(1) as f64;
-        let due = self.begun + Duration::from_secs_f64(due.min(86_400.0));
+        let due_seconds = self.sent_bytes as f64 / self.bytes_per_second.max(1) as f64;
+        let due = self.begun + Duration::from_secs_f64(due_seconds.min(86_400.0));
         self.sent_bytes += bytes as u64;
         let latest = due.max(Instant::now()) + self.within;
+
         let mut part = Some(part);
         let SnapshotOut { parts, answers } = &mut self.out;
         loop {
@@ -147,6 +148,7 @@ async fn carry(
     if let Err(ended) = stream.send(SnapshotPart::Begin(begin), 0).await {
         return ended;
     }
+
     let wanted = match stream.answer().await {
         Some(Ok(SnapshotAnswer::Wanted(wanted))) => wanted,
         other => {
@@ -155,14 +157,15 @@ async fn carry(
             });
         }
     };
-    let has = wanted.history_upto.as_ref().map(format::log_id);
-    let given = send_history(stream, handle, has.map(Position::from), manifest, pace).await;
-    if let Err(ended) = given {
+
+    let history_upto = wanted.history_upto.as_ref().map(format::log_id).map(Position::from);
+    if let Err(ended) = send_history(stream, handle, history_upto, manifest, pace).await {
         return ended;
     }
     if let Err(ended) = send_chunks(stream, group, handle, manifest, pace).await {
         return ended;
     }
+
     loop {
         let answer = stream.answer().await;
         if let Some(ended) = PartStream::ended(answer) {
@@ -181,13 +184,16 @@ async fn send_history(
     let broken = |why: String| Ended::Broken(format!("cannot send the history: {why}"));
     let upto = manifest.log_id().map(Position::from);
     let mut kept = false;
-    if let (Some(machine), Some(upto)) = (handle.machine.clone(), upto) {
+    if let Some(machine) = handle.machine.clone()
+        && let Some(upto) = upto
+    {
         let opened = pace
             .executor
             .blocking(move || machine.history_after(has, upto))
             .await
             .map_err(broken)?
             .map_err(broken)?;
+
         kept = opened.is_some();
         let mut pieces = opened;
         while let Some(source) = pieces.take() {
@@ -203,6 +209,7 @@ async fn send_history(
             pieces = Some(source);
         }
     }
+
     let end = proto::SnapshotHistoryEnd { kept };
     stream.send(SnapshotPart::HistoryEnd(end), 0).await
 }
@@ -224,37 +231,18 @@ async fn send_chunks(
     let broken = |why: String| Ended::Broken(format!("the checkpoint cannot be read: {why}"));
     let mut number = 0_u32;
     let mut crc = 0_u32;
+
     for generation in &manifest.generations {
         let mut from = 0_u32;
         while from < generation.chunks {
             let store = handle.store.clone();
             let generation = generation.number;
-            let read = pace.executor.blocking(move || {
-                let mut chunks: Vec<Vec<u8>> = Vec::new();
-                let mut bytes = 0;
-                let read = store.read_chunks_from(group, generation, from, &mut |number, chunk| {
-                    if number as usize != from as usize + chunks.len() {
-                        return Err(StoreFault {
-                            what: format!("chunk {number} follows {} others", chunks.len()),
-                            damaged: true,
-                        });
-                    }
-                    bytes += chunk.len();
-                    chunks.push(chunk.to_vec());
-                    if bytes >= PART_BYTES {
-                        return Err(StoreFault { what: String::new(), damaged: false });
-                    }
-                    Ok(())
-                });
-                match read {
-                    Err(fault) if bytes < PART_BYTES => Err(fault.what),
-                    _ => Ok((chunks, bytes)),
-                }
-            });
+            let read = pace.executor.blocking(move || read_part(&*store, group, generation, from));
             let (chunks, bytes) = read.await.map_err(broken)?.map_err(broken)?;
             if chunks.is_empty() {
                 return Err(broken(format!("chunk {from} of generation {generation} is missing")));
             }
+
             for chunk in &chunks {
                 crc = crc32c::crc32c_append(crc, chunk);
             }
@@ -268,6 +256,39 @@ async fn send_chunks(
             number = number.saturating_add(count);
         }
     }
+
     let end = proto::SnapshotEnd { chunks: number, crc };
     stream.send(SnapshotPart::End(end), 0).await
+}
+
+/// Reads enough chunks to fill one part, starting at `from`. Also returns their size in bytes.
+fn read_part(
+    store: &dyn CheckpointStore,
+    group: GroupId,
+    generation: u64,
+    from: u32,
+) -> Result<(Vec<Vec<u8>>, usize), String> {
+    let mut chunks: Vec<Vec<u8>> = Vec::new();
+    let mut bytes = 0;
+    let read = store.read_chunks_from(group, generation, from, &mut |number, chunk| {
+        if number as usize != from as usize + chunks.len() {
+            return Err(StoreFault {
+                what: format!("chunk {number} follows {} others", chunks.len()),
+                damaged: true,
+            });
+        }
+
+        bytes += chunk.len();
+        chunks.push(chunk.to_vec());
+        if bytes >= PART_BYTES {
+            // The part is full, and only an error stops the read.
+            return Err(StoreFault { what: String::new(), damaged: false });
+        }
+        Ok(())
+    });
+
+    match read {
+        Err(fault) if bytes < PART_BYTES => Err(fault.what),
+        _ => Ok((chunks, bytes)),
+    }
 }

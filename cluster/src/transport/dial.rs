@@ -137,6 +137,7 @@ impl Dialer {
     ) -> io::Result<TokioIo<ProbedConnection>> {
         let host = uri.host().unwrap_or_default();
         let port = uri.port_u16().unwrap_or(0);
+
         let wire = if let Some(route) = route {
             let direct = Dialer { routes: Arc::default(), ..self.clone() };
             Wire::Layered(Box::new(tunnel::open(direct, route).await?))
@@ -145,6 +146,7 @@ impl Dialer {
             stream.set_nodelay(true)?;
             Wire::Plain(stream)
         };
+
         let probed = match keys {
             None => probe(wire).await?,
             Some(keys) => {

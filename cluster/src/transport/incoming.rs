@@ -58,6 +58,7 @@ impl Stream for Incoming {
             let Some(place) = ConnectionSlot::take(&this.shared) else {
                 continue;
             };
+
             // Frames are small and latency-sensitive. If this fails, they are merely slower.
             drop(stream.set_nodelay(true));
             match &this.keys {
@@ -73,6 +74,7 @@ impl Stream for Incoming {
                 }
             }
         }
+
         loop {
             match this.greeted.poll_next_unpin(cx) {
                 Poll::Ready(Some(Some(counted))) => return Poll::Ready(Some(Ok(counted))),
@@ -104,9 +106,11 @@ async fn greet(
             say_why(stream).await;
             return Err("it does not use TLS, but this node does".to_owned());
         }
+
         let stream = keys.accept(stream).await?;
         Ok(Wire::Layered(Box::new(stream)))
     };
+
     let why = match tokio::time::timeout(within, handshake).await {
         Ok(Ok(wire)) => {
             return Some(CountedConnection { wire, _place: place });
@@ -114,6 +118,7 @@ async fn greet(
         Ok(Err(why)) => why,
         Err(_) => format!("no TLS handshake within {} ms", within.as_millis()),
     };
+
     shared.counts.lock().strangers += 1;
     tracing::warn!(%from, %why, "refused a connection to the peer port");
     None
@@ -121,8 +126,7 @@ async fn greet(
 
 /// Tells a plaintext client, in HTTP/2, that TLS is required.
 async fn say_why(mut stream: TcpStream) {
-    let length = u32::try_from(8 + WANTS_TLS.len()).unwrap_or(u32::MAX);
-    let length = length.to_be_bytes();
+    let length = u32::try_from(8 + WANTS_TLS.len()).unwrap_or(u32::MAX).to_be_bytes();
     let answer = [SETTINGS, &length[1..], GO_AWAY, WANTS_TLS].concat();
     // Drain the client's data, because closing a socket with unread bytes would discard the
     // response.

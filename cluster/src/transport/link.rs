@@ -140,10 +140,12 @@ impl Link {
                 limit: self.message_bytes,
             });
         }
+
         let mut inner = self.inner.lock();
         if let LinkState::Down(why) = &inner.state {
             return Err(TransportError::Unreachable { node: self.to, why: why.clone() });
         }
+
         let full = if inner.queue.len() >= self.queue_frames {
             Some(("frames", inner.queue.len(), "queue_frames"))
         } else if !inner.queue.is_empty() && inner.queue_bytes + bytes > self.queue_bytes {
@@ -155,6 +157,7 @@ impl Link {
             inner.figures.refused_full += 1;
             return Err(TransportError::Full { node: self.to, what, waiting, limit });
         }
+
         let number = inner.next;
         inner.next += 1;
         let (tx, rx) = oneshot::channel();
@@ -162,6 +165,7 @@ impl Link {
         inner.queue_bytes += bytes;
         inner.queue.push_back(Waiting { number, group, body, bytes });
         drop(inner);
+
         self.filled.notify_one();
         let question = PendingRequest { link: self.clone(), number };
         Ok((question, rx))
@@ -222,7 +226,9 @@ impl Link {
         let mut inner = self.inner.lock();
         for frame in frames {
             inner.figures.frames_received += 1;
-            if let (Some(caller), Some(body)) = (inner.asked.remove(&frame.number), frame.body) {
+            if let Some(caller) = inner.asked.remove(&frame.number)
+                && let Some(body) = frame.body
+            {
                 // The caller may just have given up.
                 drop(caller.send(Ok(body)));
             }
@@ -274,8 +280,10 @@ pub(super) async fn keep(
                 }
             }
         };
+
         link.down(&why);
         tracing::debug!(node = link.to, %why, "no connection to a node");
+
         let jitter = Rng.draw() % 256;
         let wait = pause.mul_f64(0.75 + jitter as f64 / 1024.0);
         pause = (pause * 2).min(cfg.retry_max);
@@ -337,6 +345,7 @@ async fn session(
         let hello = PeerMessage { hello: Some(cfg.greeting(link.to)), frames: Vec::new() };
         // There is room: the channel is new.
         drop(tx.try_send(hello));
+
         let mut answers = client
             .carry(ReceiverStream::new(rx))
             .await
@@ -348,6 +357,7 @@ async fn session(
             .map_err(|why| format!("{address}: {why}"))?;
         Ok::<_, String>((tx, answers))
     };
+
     let (tx, mut answers) = match tokio::time::timeout(cfg.connect_within, open).await {
         Ok(Ok(opened)) => opened,
         Ok(Err(why)) => return why,
@@ -358,12 +368,14 @@ async fn session(
             );
         }
     };
+
     *pause = cfg.retry_min;
     {
         let mut inner = link.inner.lock();
         inner.state = LinkState::Up;
         inner.figures.connects += 1;
     }
+
     let sending = async {
         loop {
             let frames = link.take(cfg.send_bytes);
@@ -379,6 +391,7 @@ async fn session(
             }
         }
     };
+
     let receiving = async {
         loop {
             match answers.message().await {
@@ -388,6 +401,7 @@ async fn session(
             }
         }
     };
+
     tokio::select! {
         why = receiving => why,
         why = sending => why,

@@ -184,6 +184,7 @@ impl Greeting {
                 hello.to, cfg.node
             ));
         }
+
         match expected {
             Some(expected) if hello.from != expected => Err(format!(
                 "found node {}, expected node {expected}; an address is out of date",
@@ -301,8 +302,8 @@ impl PeerTransport {
     /// # Errors
     /// `Unreachable`, if the node's address is unknown or invalid.
     pub fn channel(&self, node: NodeId) -> Result<Channel, TransportError> {
-        let address = self.shared.book.borrow().get(&node).cloned();
-        let address = address.ok_or_else(|| unreachable_by(node, "its address is unknown"))?;
+        let listed = self.shared.book.borrow().get(&node).cloned();
+        let address = listed.ok_or_else(|| unreachable_by(node, "its address is unknown"))?;
         let mut channels = self.shared_channels();
         if let Some((to, channel)) = channels.get(&node)
             && *to == address
@@ -426,6 +427,7 @@ impl Transport for PeerTransport {
             let unreachable = |why: String| TransportError::Unreachable { node: to, why };
             let address =
                 address.ok_or_else(|| unreachable("its address is unknown".to_owned()))?;
+
             // Use a separate connection, so that a snapshot does not share flow control with Raft
             // traffic.
             let connecting = link::connect(&cfg, &dialer, &address);
@@ -436,12 +438,14 @@ impl Transport for PeerTransport {
                     return Err(TransportError::Late { node: to, within });
                 }
             };
+
             let (parts, given) = mpsc::channel(SNAPSHOT_PARTS);
             let (tell, answers) = mpsc::channel(SNAPSHOT_PARTS);
             let mut hello = Some(cfg.greeting(to));
             // The stream must end when `parts` is dropped, so that the receiver stops waiting.
             let given = ReceiverStream::new(given)
                 .map(move |part| PartMessage { hello: hello.take(), part: Some(part) });
+
             let mut ended = ended;
             tokio::spawn(async move {
                 let listen = async {
@@ -450,6 +454,7 @@ impl Transport for PeerTransport {
                         Ok(stream) => stream.into_inner(),
                         Err(e) => return drop(tell.send(Err(broken(e))).await),
                     };
+
                     let mut greeted = false;
                     loop {
                         let answer = match stream.message().await {
@@ -463,6 +468,7 @@ impl Transport for PeerTransport {
                             Ok(None) => return,
                             Err(e) => Err(broken(e)),
                         };
+
                         let ends = answer.is_err();
                         let sent = match answer.transpose() {
                             Some(answer) => tell.send(answer).await,
@@ -473,6 +479,7 @@ impl Transport for PeerTransport {
                         }
                     }
                 };
+
                 tokio::select! {
                     () = link::until(&mut ended) => {}
                     // The sender has finished or given up, so close the connection.
@@ -480,6 +487,7 @@ impl Transport for PeerTransport {
                     () = listen => {}
                 }
             });
+
             Ok(SnapshotOut { parts, answers })
         })
     }

@@ -101,6 +101,7 @@ impl Server {
         let mut ended = self.shared.ended.subscribe();
         let mut running = FuturesUnordered::new();
         let at_once = self.shared.cfg.serving_frames;
+
         loop {
             let answered = tokio::select! {
                 biased;
@@ -129,6 +130,7 @@ impl Server {
                     None
                 }
             };
+
             if answered.is_some() && !running.is_empty() {
                 // One log write completes the appends of several groups. Yield, so that their
                 // responses can share a message.
@@ -142,6 +144,7 @@ impl Server {
             if frames.is_empty() {
                 continue;
             }
+
             self.shared.counts.lock().answered += frames.len() as u64;
             let message = PeerMessage { hello: None, frames };
             if answers.send(Ok(message)).await.is_err() {
@@ -163,6 +166,7 @@ impl Server {
         let (say, mut replies) = mpsc::channel(SNAPSHOT_PARTS);
         let taking = node.take_snapshot(from, SnapshotIn { parts, answers: say });
         drop(node);
+
         let reading = async move {
             let mut next = Some(first);
             while let Some(message) = next {
@@ -174,6 +178,7 @@ impl Server {
                 next = stream.message().await.ok().flatten();
             }
         };
+
         let mut hello = Some(self.shared.cfg.greeting(from));
         // Each future owns its channel end, so that nothing blocks on an unread channel after the
         // sender disconnects.
@@ -185,6 +190,7 @@ impl Server {
                 }
             }
         };
+
         tokio::select! {
             () = until(&mut ended) => {}
             // Keep running after the last part has arrived, because the final response still has to

@@ -139,12 +139,13 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
             files.key.display()
         )
     };
+
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
     // Both sides are Sojourn, so nothing older is needed.
     let versions = &[&rustls::version::TLS13];
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), crypto.clone());
-    let verifier = verifier
+
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), crypto.clone())
         .build()
         .map_err(|e| format!("the CA certificate {} cannot be used: {e}", files.ca.display()))?;
     let mut server = ServerConfig::builder_with_provider(crypto.clone())
@@ -153,12 +154,14 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
         .with_client_cert_verifier(verifier)
         .with_single_cert(chain.clone(), key.clone_key())
         .map_err(unusable)?;
+
     let mut client = ClientConfig::builder_with_provider(crypto)
         .with_protocol_versions(versions)
         .map_err(unusable)?
         .with_root_certificates(roots)
         .with_client_auth_cert(chain, key)
         .map_err(unusable)?;
+
     server.alpn_protocols = vec![b"h2".to_vec()];
     client.alpn_protocols = vec![b"h2".to_vec()];
     Ok(Loaded { server: Arc::new(server), client: Arc::new(client) })

@@ -75,6 +75,7 @@ async fn copy(
             }
         }
     };
+
     let send = async {
         let mut buffer = BytesMut::with_capacity(PART_BYTES);
         while let Ok(1..) = reader.read_buf(&mut buffer).await {
@@ -85,6 +86,7 @@ async fn copy(
             }
         }
     };
+
     tokio::select! {
         () = receive => {}
         () = send => {}

@@ -174,10 +174,12 @@ impl Machine for Shared {
             panic!("an impossible cut");
         }
         let panic_in_done = ledger.panic_in_done.swap(false, Ordering::Relaxed);
+
         ledger.cuts.fetch_add(1, Ordering::Relaxed);
         if full {
             ledger.full_cuts.fetch_add(1, Ordering::Relaxed);
         }
+
         let mut book = ledger.book.lock();
         assert!(book.applied <= Some(at), "a cut at {at} of a state at {:?}", book.applied);
         let changed = std::mem::take(&mut book.changed);
@@ -190,6 +192,7 @@ impl Machine for Shared {
             .collect();
         let whole = book.lines.clone();
         drop(book);
+
         let history = ledger.keep_history.load(Ordering::Relaxed).then(|| ledger.history.clone());
         let gate = ledger.gate.clone();
         let failed = Box::new(move || {

@@ -122,14 +122,17 @@ impl World {
         let runtime = driver();
         let mut cfg = HostConfig { dir, node: id, ..HostConfig::default() };
         (self.settings)(&mut cfg);
+
         let ledger = Ledger::new();
         let keeper = Keeper::new(machine(&ledger), self.chronicles[&id].clone());
         keeper.refuse.store(self.refuse, Ordering::Relaxed);
         let part = self.parts[&id].clone();
+
         let mut book = Vec::new();
         for other in self.dirs.keys().filter(|other| **other != id) {
             book.push((*other, self.wires.between(id, *other).await.to_string()));
         }
+
         let given: Arc<dyn Machine> = keeper.clone();
         let peers = PeerConfig { tls: self.tls.clone(), ..peer_config(id) };
         let opened = runtime.spawn(async move {
@@ -145,6 +148,7 @@ impl World {
             (host, transport, group.expect("the group opens"))
         });
         let (host, transport, group) = opened.await.expect("it starts");
+
         for other in self.dirs.keys().filter(|other| **other != id) {
             let proxy = self.wires.between(*other, id).await;
             if let Some(node) = self.nodes.get(other) {
@@ -152,9 +156,11 @@ impl World {
             }
         }
         self.wires.moved(id, Some(transport.local_addr()));
+
         let started =
             Node { id, runtime: Some(runtime), host: Some(host), transport, group, ledger, keeper };
         self.nodes.insert(id, started);
+
         for other in self.dirs.keys() {
             if let Some(node) = self.nodes.get(other) {
                 self.wires.moved(*other, Some(node.transport.local_addr()));

@@ -48,6 +48,7 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
     capped(|| {
         let sparse_table = ["|a".repeat(500), "|-".repeat(500), "a\n".repeat(500)].join("\n");
         let copies = times(220, "{% assign a = vars.long %}");
+
         for body in [
             times(9_000, "<ul><li>a<ul><li>b"),
             times(9_000, "<blockquote>") + "<pre>" + &times(999, &"a\n".repeat(99)),
@@ -69,11 +70,14 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
             let why = render(&body).unwrap_err();
             assert!(why.contains("exceeds the budget"), "{why}");
         }
+
         let why = render(&"{{a}}".repeat(200_000)).unwrap_err();
         assert!(why.contains("outputs"), "{why}");
+
         let patterns = (0..3_000).map(|n| format!("{{{{ ''.matches('[a-z]{{3000}}{n}') }}}}"));
         let why = render(&String::from_iter(patterns)).unwrap_err();
         assert!(why.contains("patterns of `matches`"), "{why}");
+
         let list = format!("{{{{ [{}1] }}}}", "'some text', ".repeat(200));
         let why = render(&list.repeat(380)).unwrap_err();
         assert!(why.contains("too many expressions"), "{why}");

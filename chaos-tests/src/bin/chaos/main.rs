@@ -51,6 +51,7 @@ async fn main() -> ExitCode {
         eprintln!("error: --minutes takes up to a day, --shards a power of two");
         return ExitCode::from(2);
     }
+
     let kinds: Vec<Kind> = Kind::ALL
         .into_iter()
         .filter(|k| {
@@ -64,6 +65,7 @@ async fn main() -> ExitCode {
         eprintln!("error: --only {unknown} names none of: {}", words.join("; "));
         return ExitCode::from(2);
     }
+
     let seed = args.seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
     eprintln!("seed {seed}");
     let debug = cfg!(debug_assertions);
@@ -82,6 +84,7 @@ async fn main() -> ExitCode {
         strict: !debug,
         verbose: true,
     };
+
     match run_and_report(&plan, &args.report).await {
         Ok(None) => ExitCode::SUCCESS,
         Ok(Some(About::Safety)) => ExitCode::from(10),

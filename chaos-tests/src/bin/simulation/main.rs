@@ -222,6 +222,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
     let hunting = put_back(args);
     let mut worlds = 0u32;
     let seeds = first..first.saturating_add(args.count);
+
     for plan in seeds.flat_map(|seed| plans(args, seed)) {
         let seed = plan.seed;
         worlds += 1;
@@ -255,6 +256,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
                 add(&mut sum, &ended.seen);
             }
         }
+
         if bad != Bad::Not {
             writeln!(out, "seed {seed} of {}: {bad:?}", of(&plan))?;
             for word in words.iter().take(10) {
@@ -272,6 +274,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
             }
         }
     }
+
     let seconds = began.elapsed().as_secs_f64();
     writeln!(
         out,

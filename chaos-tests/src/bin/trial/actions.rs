@@ -49,11 +49,13 @@ pub async fn run(args: &Args) -> Result<bool> {
     client.put_endpoint(receiver, "trial").await?;
     let published = client.publish(JOURNEY, "trial").await?;
     ensure!(published.live, "the journey is not live: {published:?}");
+
     let begun = Instant::now();
     let count = args.actions;
     let mut chance = chance::chance("actions")?;
     let mut sent = 0;
     let mut interruptions = 0;
+
     // Send the webhooks in one round per kill, and kill the owner partway through each round.
     // Otherwise, a fast machine could deliver all of them before the first kill.
     for round in 1..=args.kills {
@@ -74,6 +76,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         };
         tokio::try_join!(start_all(&client, "t.start", customers, None), killing)?;
     }
+
     start_all(&client, "t.start", sent..count, None).await?;
     let all = wait_for(&hook, count).await;
     let arrived = arrivals(&hook);

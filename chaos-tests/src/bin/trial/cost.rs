@@ -85,8 +85,9 @@ impl Subject {
     /// Sends one round of unary calls, and returns the microseconds of CPU per signal.
     async fn round(&self, round: usize, signals: u64) -> Result<f64> {
         let before = cpu(self.server.process())?;
-        let calls = stream::iter(0..signals).map(|number| self.send(round, number));
-        let calls = calls.buffer_unordered(IN_FLIGHT);
+        let calls = stream::iter(0..signals)
+            .map(|number| self.send(round, number))
+            .buffer_unordered(IN_FLIGHT);
         calls.try_collect::<()>().await?;
         Ok((cpu(self.server.process())? - before) * 1e6 / signals as f64)
     }

@@ -98,6 +98,7 @@ fn cards() -> [Vec<wire::PathReportRequest>; 2] {
         "goals": "shop.paid",
     });
     let by_week = json!({ "pivot": { "rows": "activity", "columns": "week", "timings": false } });
+
     [
         vec![
             card("totals", json!({})),

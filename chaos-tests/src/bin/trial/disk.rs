@@ -49,6 +49,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut chance = chance::of(1);
     let signals = args.thousands * 1_000;
     client.publish(JOURNEY, "trial").await?;
+
     for _ in 0..args.thousands {
         let mut pending = Vec::new();
         for _ in 0..1_000 {
@@ -58,6 +59,7 @@ pub async fn run(args: &Args) -> Result<bool> {
             ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
         }
     }
+
     // Let compactions finish. The restart then deletes the tables that they replaced.
     tokio::time::sleep(Duration::from_secs(15)).await;
     server.crash().await?;
@@ -65,6 +67,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         let bytes = bytes_in(&server.data().join(part))?;
         say(format_args!("{part}: {} MB, {} B a signal", bytes / 1_000_000, bytes / signals))?;
     }
+
     let place = server.scratch().join("backups");
     let begun = Instant::now();
     let backup =
@@ -74,6 +77,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         begun.elapsed(),
         bytes_in(&place)? / signals
     ))?;
+
     let begun = Instant::now();
     let (restored, _) =
         restore::restored(&place.display().to_string(), args.cluster.setup()).await?;

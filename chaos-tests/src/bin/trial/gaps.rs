@@ -68,6 +68,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     let client = cluster.client()?;
     let published = client.publish(JOURNEY, "trial").await?;
     ensure!(published.live, "the journey is not live: {published:?}");
+
     let full = measure(args, &cluster).await?;
     say(format_args!(
         "three nodes, {} shards, through the SDK: {full:.0} signals a second with {} in flight ({})",
@@ -75,6 +76,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         args.in_flight,
         load()?
     ))?;
+
     let rate = args.rate.unwrap_or(full / 2.0);
     let mut whole = true;
     for (about, pace, name) in [
@@ -88,6 +90,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         let series = series(args.kills, &mut cluster, plan, &about, &mut chance).await?;
         whole &= series.failed == 0;
     }
+
     cluster.verify().await.context("after all kills")?;
     say(format_args!("the replicas are equal"))?;
     Ok(whole)
@@ -168,6 +171,7 @@ async fn series(
         calm_gap
             .map_or_else(|| "-".into(), |(gap, shard)| format!("{} (shard {shard})", shown(gap)))
     ))?;
+
     let mut kills = Vec::new();
     for number in 1..=times {
         let kill = one(cluster, &loading, number, chance).await?;
@@ -180,6 +184,7 @@ async fn series(
         ))?;
         kills.push(kill);
     }
+
     let books = loading.finish().await?;
     let of = |get: fn(&Kill) -> Duration| middle_and_worst(kills.iter().map(get).collect());
     say(format_args!(
@@ -209,6 +214,7 @@ async fn one(
         cluster.busiest().await?
     };
     let shards = cluster.owners().await?.len();
+
     let killed = Instant::now();
     cluster.kill(place)?;
     let down = Instant::now();
@@ -223,11 +229,13 @@ async fn one(
         Ok((answering == shards).then_some(()))
     })
     .await?;
+
     tokio::time::sleep_until((killed + AWAY).into()).await;
     let start = Instant::now();
     cluster.again(place).await?;
     cluster.whole(3).await?;
     let whole = start.elapsed();
+
     tokio::time::sleep(AFTER).await;
     let end = Instant::now();
     Ok(loading.look(|books| Kill {

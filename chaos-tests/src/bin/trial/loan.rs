@@ -56,6 +56,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         args.from.is_some() || !args.only.contains(&LoanScenario::Upgrade),
         "--from is missing: the binary of the version that is upgraded"
     );
+
     if let Some(from) = &args.from {
         let version = Command::new(std::path::absolute(from)?)
             .arg("--version")
@@ -69,6 +70,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         part.expected.applications.len(),
         args.cluster.shards
     ))?;
+
     // Each run prints its own seed, so that it can be repeated alone.
     let mut seeds = chance::of(chance::seed()?);
     let mut exact = true;
@@ -91,6 +93,7 @@ pub async fn run(args: &Args) -> Result<bool> {
             };
             let begun = Instant::now();
             let came = once(args, incident, &part, seed).await;
+
             let words = incident.words();
             let took = shown(begun.elapsed());
             let about = format!("{words}, {time} of {}", args.times);

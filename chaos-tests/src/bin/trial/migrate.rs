@@ -31,6 +31,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         quiet: Duration::from_secs(20),
     };
     let timings = migration::run(&mut cluster, scenario).await?;
+
     say(format_args!(
         "{} executions migrated exactly once in {}, with their timers ({})",
         args.executions,

@@ -151,6 +151,7 @@ fn report(
             seconds.fold(f64::INFINITY, f64::min),
         )
     });
+
     let lost = (1.0 - rate / before.max(f64::MIN_POSITIVE)).max(0.0) * 100.0;
     say(format_args!(
         "{what}: {}; {rate:.0} a second ({lost:.0} % lost), {worst:.0} in the worst second; longest gap of a shard {}, \
@@ -160,6 +161,7 @@ fn report(
         shown(slowest),
         load()?
     ))?;
+
     let active: Vec<_> = status
         .nodes
         .iter()

@@ -24,8 +24,7 @@ pub async fn start_all(
 
 async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -> Result<()> {
     let id = format!("{kind}-{number}");
-    let signal = Signal::with_id(kind, id).source("trial");
-    let mut signal = signal.customer("id", format!("c{number}"));
+    let mut signal = Signal::with_id(kind, id).source("trial").customer("id", format!("c{number}"));
     if let Some(when) = when {
         signal = signal.data(&serde_json::json!({ "when": when }))?;
     }

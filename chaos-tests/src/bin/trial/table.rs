@@ -181,13 +181,13 @@ impl Page {
         let ours = values.first().copied();
         let theirs = values.get(1).copied();
         let ratio = ours.zip(theirs).map(|(ours, theirs)| ours / theirs);
-        let target = match target {
+        let verdict = match target {
             Target::None => None,
             Target::AtLeast(least) => ours.map(|n| (format!("≥ {least}"), n >= least)),
             Target::AtMost(most) => ours.map(|n| (format!("≤ {most}"), n <= most)),
             Target::RatioAtMost(most) => ratio.map(|n| (format!("Ratio ≤ {most}"), n <= most)),
         };
-        let target = target.map_or_else(String::new, |(text, is_met)| {
+        let target = verdict.map_or_else(String::new, |(text, is_met)| {
             format!("{text}, {}", if is_met { "met" } else { "**missed**" })
         });
         let [ours, theirs, ratio] = [ours, theirs, ratio].map(|n| n.map(shown).unwrap_or_default());

@@ -68,6 +68,7 @@ pub async fn together(
         let published = client.publish(text, "trial").await?;
         ensure!(published.live, "a journey is not live: {published:?}");
     }
+
     let begun = Instant::now();
     let (when, left) = after(args.making)?;
     create(&when).await?;
@@ -81,6 +82,7 @@ pub async fn together(
         begun.elapsed() + WARM + CALM < left,
         "creating the timers took too long; allow more time before they are due"
     );
+
     let ticks = ticking(client.clone(), args.rate, "tick");
     let due = begun + left;
     tokio::time::sleep_until((due - CALM).into()).await;

@@ -16,6 +16,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         let execution = got.key.split('.').next().unwrap_or_default();
         arrived.entry(execution).or_default().push(got.clone());
     }
+
     for customer in finals.timelines.keys() {
         let name = history.name(*customer);
         for (execution, entries) in finals.executions(*customer) {
@@ -23,6 +24,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             if let Err(error) = acted(&name, execution, &entries, &got, finals.ahead) {
                 broken.push(format!("effects: {error:#}"));
             }
+
             let mut owed = BTreeSet::new();
             let mut ended = BTreeMap::new();
             for (number, _, what) in events(&entries) {
@@ -49,6 +51,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             }
         }
     }
+
     for (execution, got) in arrived {
         broken.push(format!(
             "effects: {} webhooks of execution {execution:?} arrived, of which there is no timeline",

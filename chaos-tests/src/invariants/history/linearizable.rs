@@ -43,6 +43,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             what: format!("signal {id}"),
         });
     }
+
     for look in &history.looks {
         if let Ok((place, index)) = &look.saw {
             customers.entry(look.customer).or_default().push(Placed {
@@ -55,6 +56,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             });
         }
     }
+
     for (customer, mut placed) in customers {
         let name = history.name(customer);
         // A call is out of order if it started after one of its successors had returned.
@@ -66,6 +68,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 later.what, later.begun, first.what, first.ended
             )
         }));
+
         placed.retain(|p| p.index.is_some());
         placed.sort_by_key(|p| (p.index, p.begun));
         let wrong = |p: &Placed, first: &Placed| p.place.1 && first.index > p.index;

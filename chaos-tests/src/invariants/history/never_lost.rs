@@ -41,6 +41,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             }
             continue;
         };
+
         let begun = attempts.iter().map(|a| a.begun).min().unwrap_or_default();
         placed.entry(*customer).or_default().push(Placed {
             id,
@@ -57,6 +58,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             queue.push((own.number, *place, id));
         }
     }
+
     for (customer, mut placed) in placed {
         placed.sort_by_key(|p| p.place);
         let mut earliest: Option<&Placed<'_>> = None;
@@ -78,6 +80,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             }
         }
     }
+
     for ((customer, client), mut queue) in queues {
         queue.sort_unstable();
         for pair in queue.windows(2) {

@@ -20,6 +20,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
         let Some((first, answer)) = given.first() else {
             continue;
         };
+
         for (later, again) in &given[1..] {
             if bare(again) != bare(answer) {
                 broken.push(format!(
@@ -32,6 +33,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 ));
             }
         }
+
         let forgotten = attempts.iter().find(|a| {
             a.begun > first.ended && matches!(&a.answer, Answer::Receipt(r) if r.no_match)
         });

@@ -64,6 +64,7 @@ mod tests {
                 1,
             ),
         ];
+
         for (what, change, wanted) in cases {
             let mut finals = with_timer();
             assert_eq!(fired(&finals), 1);
@@ -71,6 +72,7 @@ mod tests {
             let found = check(&history(Vec::new()), &finals);
             assert_eq!(found.len(), wanted, "{what}: {found:?}");
         }
+
         let mut soon = with_timer();
         drop_event(&mut soon, |w| matches!(w, What::TimerFired(_)));
         soon.read_at = DUE;

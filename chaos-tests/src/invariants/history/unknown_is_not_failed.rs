@@ -9,6 +9,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let signals = history.by_signal();
     let places = finals.places();
     let refused = |a: &&Attempt| matches!(a.answer, Answer::Refused(_));
+
     for ((customer, id), attempts) in &signals {
         let last = attempts.last().map(|a| &a.answer);
         if attempts.iter().all(refused) && places.contains_key(&(*customer, *id)) {
@@ -25,6 +26,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             ));
         }
     }
+
     for (customer, entries) in &finals.timelines {
         for id in entries.iter().filter_map(signal_of) {
             if !signals.contains_key(&(*customer, id)) {

@@ -20,6 +20,7 @@ pub fn check(history: &History, calm: u64) -> Vec<String> {
             ));
         }
     }
+
     for look in history.looks.iter().filter(|l| l.begun >= calm) {
         count += 1;
         if let Err(why) = &look.saw {
@@ -31,6 +32,7 @@ pub fn check(history: &History, calm: u64) -> Vec<String> {
             ));
         }
     }
+
     if count == 0 {
         broken.push("works again: nothing was asked after all was whole".into());
     }

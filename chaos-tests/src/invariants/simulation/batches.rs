@@ -40,11 +40,13 @@ fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
             broken.push(format!("execution {id} is listed twice"));
         }
     }
+
     let mut records = observed.records.iter();
     let is_listed = |record: &CatalogBatch| record.total.is_some();
     let Some(listed_at) = records.position(|record| record.as_ref().is_some_and(is_listed)) else {
         return;
     };
+
     let mut started = BTreeSet::new();
     let mut ended = BTreeSet::new();
     let decisions = history.decisions.iter();
@@ -59,6 +61,7 @@ fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
             }
         }
     }
+
     for id in listed.difference(&started) {
         broken.push(format!("execution {id} is listed, but started later"));
     }
@@ -99,6 +102,7 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
         _ => false,
     };
     let own: Vec<&Decision> = history.decisions.iter().filter(is_own).collect();
+
     let operation = operation(&observed.batch);
     let mut changed: BTreeMap<ExecutionId, usize> = BTreeMap::new();
     for decision in &own {
@@ -114,6 +118,7 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
             broken.push(format!("decision {} was made while it was {state:?}", decision.id));
         }
     }
+
     for (id, times) in changed.iter().filter(|(_, times)| **times > 1) {
         broken.push(format!("execution {id} was changed {times} times"));
     }

@@ -17,11 +17,13 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
         let who = (call.group, call.customer);
         customers.entry(who).or_default().push(call);
     }
+
     for ((group, who), calls) in customers {
         let customer = finals.get(&group).and_then(|all| all.get(&who));
         let lines = customer.map_or(&[][..], |customer| &customer.lines[..]);
         let places: BTreeMap<&str, usize> =
             lines.iter().map(|l| l.decision.as_str()).zip(0..).collect();
+
         // All attempts to send one signal count as a single operation.
         let mut signals: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
         let mut placed = Vec::new();
@@ -66,12 +68,14 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                 (Request::Look, _) => {}
             }
         }
+
         let first = lines.iter().position(|line| {
             line.events.iter().any(|e| matches!(e.what, ObservedEvent::Started { .. }))
         });
         for (n, line) in lines.iter().enumerate() {
             let times = line.input.and_then(|signal| signals.get(&signal));
-            if let (Some((begun, ended)), Some(place)) = (times, places.get(line.decision.as_str()))
+            if let Some((begun, ended)) = times
+                && let Some(place) = places.get(line.decision.as_str())
             {
                 let input = Placed {
                     begun: *begun,
@@ -85,6 +89,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                 placed.push(input);
             }
         }
+
         let wrong = in_wrong_order(placed).into_iter().chain(in_wrong_order(without));
         for (first, later) in wrong {
             broken.push(format!(

@@ -46,6 +46,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
         let key = (sent.group, sent.customer, sent.action);
         by_action.entry(key).or_default().push(sent);
     }
+
     for (group, customers) in finals {
         for (who, customer) in customers {
             let whose = format!("effects: of customer {who} of {group}:");
@@ -75,6 +76,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
             }
         }
     }
+
     for ((group, who, action), sent) in by_action {
         let at = sent.first().map_or(0, |s| s.at);
         broken.push(format!(

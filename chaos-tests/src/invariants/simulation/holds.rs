@@ -53,6 +53,7 @@ fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
                 }
                 _ => None,
             };
+
             if let Some(bad) = bad {
                 wrong.push(format!(
                     "run {} was {bad} at entry {}{}",

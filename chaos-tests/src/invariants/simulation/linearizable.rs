@@ -49,6 +49,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     for call in calls {
         lists.entry((call.group, call.request.list())).or_default().push(call);
     }
+
     for ((group, list), calls) in lists {
         let empty = Vec::new();
         let ids = finals.get(&group).and_then(|lists| lists.get(&list)).unwrap_or(&empty);
@@ -92,6 +93,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
                 (Request::Read { .. }, _) => {}
             }
         }
+
         for (first, later) in in_wrong_order(placed) {
             broken.push(format!(
                 "linearizable: list {list} of {group}: {} began at {} µs, after {} had ended at {} µs, and comes before it",

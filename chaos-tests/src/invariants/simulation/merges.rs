@@ -93,11 +93,13 @@ fn signals(
             decided.entry(&signal.id).or_default().push(&decision.customer);
         }
     }
+
     for (id, at) in &decided {
         if at.len() > 1 && !repeatable.contains(*id) {
             broken.push(format!("signal {id} was decided more than once, at {at:?}"));
         }
     }
+
     for Acknowledged { id, strongest, opts_out } in acknowledged {
         if !decided.contains_key(id.as_str()) {
             broken.push(format!("signal {id} was acknowledged but is in no timeline"));
@@ -117,6 +119,7 @@ fn executions(history: &History, broken: &mut Vec<String>) {
             timeline.extend(&part.events);
         }
     }
+
     let mut in_stages = 0;
     for (id, mut events) in timelines {
         events.sort_by_key(|event| event.number);
@@ -126,6 +129,7 @@ fn executions(history: &History, broken: &mut Vec<String>) {
         if !events.is_sorted_by_key(|event| event.at) {
             broken.push(format!("the time of execution {id} went backwards"));
         }
+
         let ended = events.iter().find_map(|event| match event.what {
             EventKind::Ended { status, .. } => Some(status),
             _ => None,
@@ -139,11 +143,13 @@ fn executions(history: &History, broken: &mut Vec<String>) {
             broken.push(format!("execution {id} has {homes} homes, or its ID does not lead to it"));
         }
     }
+
     let stages = history.counters.0.values().flat_map(|journey| journey.stages.values());
     let counted: u64 = stages.map(|stage| stage.here).sum();
     if counted != in_stages {
         broken.push(format!("{in_stages} executions are in stages, but {counted} are counted"));
     }
+
     for record in &history.records {
         let active = record.executions.iter().filter(|e| !e.is_ended()).count();
         let listed = record.customer.runs.iter().filter(|run| run.is_active()).count();

@@ -26,6 +26,7 @@ pub fn check(finals: &Finals) -> Vec<String> {
                     ));
                 }
                 newest = newest.max(line.catalog);
+
                 for event in &line.events {
                     match &event.what {
                         ObservedEvent::Started { version } => {

@@ -25,6 +25,7 @@ pub fn check(finals: &Finals, bounds: &Bounds) -> Vec<String> {
                         ObservedEvent::Fired(timer) => timer,
                         _ => continue,
                     };
+
                     let what = format!("timers: {timer:?} of customer {who} of {group}");
                     let Some(due) = armed.remove(timer) else {
                         broken.push(format!(
@@ -110,6 +111,7 @@ fn standing(customer: &Customer) -> BTreeMap<TimerId, i64> {
             | ObservedEvent::Other => {}
         }
     }
+
     standing.retain(|(run, ..), _| !held.contains(run));
     standing
 }

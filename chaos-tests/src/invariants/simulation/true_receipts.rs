@@ -15,6 +15,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             }
         }
     }
+
     let mut firsts: BTreeSet<(GroupId, u64)> = BTreeSet::new();
     // Whether every attempt to send each input was refused.
     let mut refused: BTreeMap<(GroupId, u64), bool> = BTreeMap::new();
@@ -49,6 +50,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
             }
         }
     }
+
     for ((group, id), only) in refused {
         if only && let Some((index, decision)) = decided.get(&(group, id)) {
             broken.push(format!(

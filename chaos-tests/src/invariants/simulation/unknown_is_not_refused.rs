@@ -7,9 +7,8 @@ use crate::simulation::record::{Answer, Call, Request};
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for call in calls {
-        let (Request::Append { list, id }, Some((at, Answer::Refused))) =
-            (call.request, &call.answer)
-        else {
+        let Request::Append { list, id } = call.request else { continue };
+        let Some((at, Answer::Refused)) = &call.answer else {
             continue;
         };
         let there = finals.get(&call.group).and_then(|lists| lists.get(&list));

@@ -137,6 +137,7 @@ pub fn set_up(state: &mut CatalogState) {
             (definition.name, text.replace("NAME", definition.name))
         }));
     }
+
     for (name, text) in journeys {
         let version = stored::CatalogVersion { version: 1, text, ..Default::default() };
         let journey = stored::CatalogJourney {
@@ -151,6 +152,7 @@ pub fn set_up(state: &mut CatalogState) {
         let key = (WORKSPACE.to_owned(), name.to_owned());
         state.journeys.insert(key, journey);
     }
+
     let identity = stored::CatalogIdentity {
         workspace: WORKSPACE.to_owned(),
         settings: Some(v1::IdentitySettings { names: settings().names, ..Default::default() }),
@@ -212,6 +214,7 @@ impl Clients {
             let back = self.dice.below(sent.min(40));
             return self.signals[(sent - 1 - back) as usize].clone();
         }
+
         let kinds: &[usize] = match self.dice.below(5) {
             _ if !customer.is_multiple_of(3) => &[0],
             0 | 1 => &[0],
@@ -232,6 +235,7 @@ impl Clients {
             }
             _ => String::new(),
         };
+
         let signal = v1::Signal {
             id: sent.to_string(),
             source: SOURCE.to_owned(),
@@ -257,6 +261,7 @@ impl Simulation {
         else {
             return;
         };
+
         let clients = &mut self.segmenting;
         if clients.dice.below(rate) >= STEP {
             return;
@@ -264,6 +269,7 @@ impl Simulation {
         let Some(node) = self.nodes.get(&(1 + clients.dice.below(self.plan.nodes))) else {
             return;
         };
+
         let customer = clients.customer(now);
         match clients.dice.below(50) {
             0 => {

@@ -33,9 +33,10 @@ impl Simulation {
     pub(crate) fn back_up(&mut self) {
         let group = GroupId(1 + self.dice.below(self.plan.shards));
         let pause = Duration::from_millis(self.dice.below(1_000));
-        let (Some(node), Some(shard)) =
-            (self.owner(group).and_then(|id| self.nodes.get(&id)), self.owned_shard(group))
-        else {
+        let Some(node) = self.owner(group).and_then(|id| self.nodes.get(&id)) else {
+            return;
+        };
+        let Some(shard) = self.owned_shard(group) else {
             return;
         };
         let backups = self.backups.clone();
@@ -59,6 +60,7 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
     else {
         return Ok(());
     };
+
     let mut history = Vec::new();
     let mut state = Vec::new();
     let last = loop {
@@ -67,7 +69,8 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
         let Ok(page) = pages.next_page() else {
             return Ok(());
         };
-        if page.history { &mut history } else { &mut state }.push(page.data.clone());
+        let section = if page.history { &mut history } else { &mut state };
+        section.push(page.data.clone());
         if page.last {
             break page;
         }
@@ -75,6 +78,7 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
     if last.continues != before.newest {
         return Err("its history does not continue that of the one before".to_owned());
     }
+
     segments.push(Segment { up_to: mark.history_up_to, newest: last.newest, pages: history });
     restore(shard.number, &segments, &state, &mark.hash)?;
     let mut backups = backups.lock();

@@ -123,13 +123,15 @@ impl Simulation {
             return;
         };
         self.keep_coordinator(&common);
+
         let state = common.catalog.state();
         let unfinished: Vec<&CatalogBatch> =
             state.batches.all().filter(|batch| !has_ended(batch)).collect();
         let is_calm = self.now >= self.plan.fault_phase * 1_000;
         let dice = &mut self.batching.dice;
         for batch in &unfinished {
-            let (is_paused, drawn) = (batch.state() == BatchState::Paused, dice.below(3_000));
+            let is_paused = batch.state() == BatchState::Paused;
+            let drawn = dice.below(3_000);
             let (change, name) = match drawn {
                 _ if is_paused && (is_calm || drawn < 45) => (Control::Resume(0), "batch resumed"),
                 0 if !is_calm => (Control::Cancel, "batch cancelled"),
@@ -140,6 +142,7 @@ impl Simulation {
                 *self.faults.entry(name).or_default() += 1;
             }
         }
+
         let is_due = dice.below(self.plan.batches * 1_000) < STEP;
         if is_due && !is_calm && unfinished.len() < UNFINISHED {
             let live = common.catalog.live_at(state.position) as u32;
@@ -167,9 +170,11 @@ impl Simulation {
         {
             return;
         }
+
         let Some(node) = works(1 + operator.dice.below(self.plan.nodes)) else {
             return;
         };
+
         operator.coordinator = Some((node.id, node.life()));
         let own = operator.generation.fetch_add(1, Ordering::Relaxed) + 1;
         for lists in [true, false] {
@@ -224,19 +229,27 @@ impl Simulation {
         let Some(common) = self.common.clone() else {
             return Vec::new();
         };
-        let (state, mut broken) = (common.catalog.state(), Vec::new());
+        let state = common.catalog.state();
+        let mut broken = Vec::new();
         for batch in state.batches.all() {
             let at =
                 |position| Some(common.catalog.view(position)?.batches.get(batch.number)?.clone());
             let records: Vec<Option<CatalogBatch>> = (0..=state.position).map(at).collect();
             let mut results = Vec::new();
             for shard in self.owned_shards().iter().filter(|_| batch.total.is_some()) {
-                let list = shard.context.state.lock().batches.get(batch.number).cloned();
-                let list = list.unwrap_or_default();
+                let list = shard
+                    .context
+                    .state
+                    .lock()
+                    .batches
+                    .get(batch.number)
+                    .cloned()
+                    .unwrap_or_default();
                 let entries = list.entries(0).enumerate();
                 results
                     .extend(entries.map(|(index, entry)| (entry.execution, list.result(index).0)));
             }
+
             let done = results.iter().filter(|r| r.1 == BatchOutcome::Done).count();
             *self.faults.entry("changed by a batch").or_default() += done as u64;
             let observed = Observed {
@@ -281,6 +294,7 @@ impl Cluster for Common {
                 Some(owner::answer(&shard, &request, &Semaphore::new(1), until).await)
             }
         };
+
         Box::pin(async move {
             // Retry a request that got no response, as a real node does.
             for _ in 0..3 {

@@ -277,6 +277,7 @@ impl Books {
                 }
             }
         }
+
         for sent in &inner.sent {
             [sent.at, sent.customer, sent.action.1, sent.body].into_iter().for_each(&mut add);
         }

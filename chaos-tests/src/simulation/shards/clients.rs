@@ -26,6 +26,7 @@ fn input(known: Known) -> Option<Input> {
             routing: None,
         });
     };
+
     let what = match operation {
         Operation::Hold => CommandKind::Hold,
         Operation::Resume => CommandKind::Resume,
@@ -106,6 +107,7 @@ impl Simulation {
         let books = common.books;
         let looks = self.dice.once_in(6);
         let repeats = self.dice.once_in(4);
+
         // Half of the calls go to the newest customers, and a quarter to two permanently busy ones.
         // After the faults, half of the customers are left idle.
         let calm = self.now >= self.plan.fault_phase * 1_000;
@@ -118,6 +120,7 @@ impl Simulation {
         if calm {
             customer -= customer % 2;
         }
+
         let known = if repeats && books.inputs() > 0 {
             let back = match self.dice.below(3) {
                 0 => self.dice.below(8),
@@ -132,6 +135,7 @@ impl Simulation {
         let known = known.filter(|k| !calm || (k.customer % 2 == 0 && goes_on(k.operation)));
         let resumed = if calm { self.resumed(books.as_ref(), all) } else { None };
         let known = resumed.or(known);
+
         let group = known.map_or(group, |known| known.group);
         let node = match known {
             Some(_) if self.dice.once_in(4) => node,
@@ -142,6 +146,7 @@ impl Simulation {
         let node = self.nodes.get(&node)?;
         let replica = node.replica(group)?;
         let shard = replica.lead()?.shard.clone();
+
         let begin = |customer, request, by_hand| {
             books.begin(Call {
                 group,
@@ -153,7 +158,9 @@ impl Simulation {
                 answer: None,
             })
         };
-        let (clock, books) = (node.clock(), books.clone());
+        let clock = node.clock();
+        let books = books.clone();
+
         if looks && known.is_none() {
             let call = begin(customer, Request::Look, false);
             node.spawn(async move {
@@ -162,6 +169,7 @@ impl Simulation {
             });
             return Some(call);
         }
+
         let known = known.unwrap_or_else(|| books.new_input(group, customer, operation));
         let request = Request::Input { id: known.id };
         let call = begin(known.customer, request, known.operation.is_some());
@@ -198,6 +206,7 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
         undelivered.responder.withdraw();
         return Answer::Refused;
     }
+
     match tokio::time::timeout(PATIENCE, rx).await {
         Ok(Ok(Reply::Receipt(r))) if r.decision.is_empty() && known.operation.is_none() => {
             Answer::NoCustomer

@@ -94,6 +94,7 @@ impl Clients {
             let back = self.dice.below(sent.min(40));
             return self.signals[(sent - 1 - back) as usize].clone();
         }
+
         let first = self.dice.below(3) as usize;
         let count = [1, 1, 1, 1, 2, 2, 3][self.dice.below(7) as usize];
         let identifiers = (first..first + count).map(|n| {
@@ -107,6 +108,7 @@ impl Clients {
             data: format!("{{\"n\": {}}}", sent % 11).into(),
             ..v1::Signal::default()
         };
+
         if self.dice.once_in(4) {
             // Add a new visitor ID. Up to four consecutive signals get the same one, so that two
             // customers may compete for it.
@@ -119,6 +121,7 @@ impl Clients {
         if self.dice.once_in(10) {
             signal.attributes = r#"{"unsubscribed": true}"#.into();
         }
+
         self.signals.push((family, signal.clone()));
         (family, signal)
     }
@@ -130,6 +133,7 @@ impl Simulation {
         let Some(exchange) = self.common.as_ref().map(|common| common.exchange.clone()) else {
             return;
         };
+
         for (victim, kind) in exchange.take_crashes() {
             let id = match victim {
                 Victim::Router(id) => Some(id),
@@ -139,15 +143,19 @@ impl Simulation {
                 self.cut_power(id, kind);
             }
         }
+
         for request in exchange.take_due(self.now) {
             let stray = request.is_stray.then(|| 1 + self.linking.dice.below(self.plan.nodes));
             let node =
                 stray.or_else(|| self.owner(request.group)).and_then(|id| self.nodes.get(&id));
             let replica = node.and_then(|node| node.replica(request.group));
-            if let (Some(node), Some(running)) = (node, replica.as_ref().and_then(|r| r.lead())) {
+            if let Some(node) = node
+                && let Some(running) = replica.as_ref().and_then(|r| r.lead())
+            {
                 node.spawn((request.handle)(running.shard.clone()));
             }
         }
+
         let clients = &mut self.linking;
         let rate = self.plan.merges * 1_000;
         if rate == 0
@@ -159,12 +167,14 @@ impl Simulation {
         let Some(node) = self.nodes.get(&(1 + clients.dice.below(self.plan.nodes))) else {
             return;
         };
+
         let family = (self.now / NEW_FAMILY).saturating_sub(clients.dice.below(2));
         clients.commands += 1;
         let id = clients.commands.to_string();
         let one = clients.any_identifier(family);
         let other = clients.any_identifier(family);
         let by = By { actor: "operator".to_owned(), reason: "simulation".to_owned() };
+
         match clients.dice.below(30) {
             0 => node.spawn(back_up(exchange, self.plan.shards, self.record.clone())),
             1..=3 => node.spawn(async move {
@@ -268,6 +278,7 @@ async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
         let pause = |shard: Arc<Shard>| async move { Some(export::pause_merges(&shard).await) };
         before.push(exchange.call_once(group, pause).await);
     }
+
     let mut after = Vec::new();
     let mut records = Vec::new();
     for group in groups {
@@ -282,6 +293,7 @@ async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
         records.extend(marked.into_iter().flat_map(|(_, records)| records));
         tokio::time::sleep(Duration::from_millis(150)).await;
     }
+
     if after.contains(&None) || (pauses && before != after) {
         return;
     }

@@ -72,6 +72,7 @@ impl ActionRunner for Endpoint {
             let there = draw >> 8 & 0xff;
             let back = draw >> 16 & 0xff;
             let micros = |n: u64| Duration::from_micros(n * if calm { 20 } else { 400 });
+
             tokio::time::sleep(micros(there)).await;
             let taken = calm || kind > 1;
             if *attempt.customer.workspace == *WORKSPACE {
@@ -84,6 +85,7 @@ impl ActionRunner for Endpoint {
                     body: xxh3_64(&attempt.action.body),
                 });
             }
+
             tokio::time::sleep(micros(back)).await;
             if taken && (calm || kind > 2) {
                 return AttemptResult::Done { detail: "200".to_owned() };

@@ -168,6 +168,7 @@ impl NodeShards {
             clock: self.clock.clone(),
             now: self.now.clone(),
         };
+
         let shard = Shard::new(ShardParts {
             machine: machine.inner.clone(),
             group,
@@ -182,6 +183,7 @@ impl NodeShards {
             level: ClusterLevel::fixed(NEWEST_LEVEL),
             deadline: self.common.deadline,
         });
+
         let stop = self.stop.child_token();
         tokio::spawn(shard.clone().run(stop.clone()));
         RunningShard { shard, stop }

@@ -143,6 +143,7 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
     publish(&client, JOURNEY).await?;
     operate(&client, "customer", 3).await?;
     let file = export_verifies(&server).await?;
+
     let lines_of = |file: &str| -> Result<Vec<String>> {
         Ok(std::fs::read_to_string(file)?.lines().map(str::to_owned).collect())
     };
@@ -163,6 +164,7 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
         lines.remove(at);
         lines
     };
+
     says(&verify(resealed(lines.clone()), 0, &[]).await?, "is intact")?;
     for (lines, problem) in [
         (resealed(edited("customer1", "customer9")), "was changed"),
@@ -222,8 +224,8 @@ async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<(
         let mut watch = Box::pin(client.watch_audit(request.clone()).await?);
         watch.next().await.context("no first response")??;
         operate(&client, &format!("during{round}"), 1).await?;
-        let response = tokio::time::timeout(WHOLE, watch.next()).await?;
-        let response = response.context("the watch ended")??;
+        let next = tokio::time::timeout(WHOLE, watch.next()).await?;
+        let response = next.context("the watch ended")??;
         watched.extend(response.rows);
         request.resume_token = response.resume_token;
         drop(watch);
@@ -315,6 +317,7 @@ async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()>
         let shop = guarded.client(&token)?.with_workspace(workspace);
         shop.put_view("mine", "/paths", 0, "").await?;
     }
+
     let by_actor = async |workspace: &str, actor: &str| {
         let filter = AuditFilter { actor: actor.to_owned(), ..Default::default() };
         let request = ListAuditRequest {
@@ -324,9 +327,11 @@ async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()>
         };
         read(&root, request).await
     };
+
     let found = by_actor("globex", "Shop").await?;
     ensure!(found.len() == 1 && found[0].operation == "Views.Put", "{found:#?}");
     ensure!(!by_actor("globex", "root").await?.is_empty());
+
     says(
         &format!("{:?}", by_actor("default", "shop").await),
         "no person or service account has this name",

@@ -90,8 +90,8 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
 async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("token");
-    let token = Cli::of("http://127.0.0.1:1");
-    let token = token.ends(0, &["token", "new", "--offline"]).await?;
+    let offline = Cli::of("http://127.0.0.1:1");
+    let token = offline.ends(0, &["token", "new", "--offline"]).await?;
     std::fs::write(&file, &token)?;
     let setup = Setup::default()
         .env("SOJOURN_ACCESS__ENABLED", "true")
@@ -157,6 +157,7 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
         let view = connect(&node.url(), &new)?.put_view(&name, "/paths", 0, "ann").await?;
         ensure!(view.view.is_some_and(|view| view.actor == "shop for ann"));
         watches.push(watch(node, &new).await?);
+
         let subscribe = wire::work_request::What::Subscribe(wire::Subscribe {
             names: vec!["score".into()],
             ..Default::default()
@@ -167,10 +168,12 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
         let mut service = wire::workers_client::WorkersClient::connect(node.url()).await?;
         workers.push(service.work(request).await?.into_inner());
     }
+
     let revoking = load(shop, "revoking");
     more(&revoking, 20).await?;
     let revoked = admin.revoke_token(&new[..16], "test").await?;
     ensure!(revoked.revoked && revoked.unconfirmed_nodes.is_empty(), "{revoked:?}");
+
     // Every node refuses the token by the time that the response arrives.
     for place in 0..3 {
         ensure!(watch(guarded.cluster.node(place), &new).await.is_err());

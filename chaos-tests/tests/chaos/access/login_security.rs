@@ -132,8 +132,8 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
 #[tokio::test]
 async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
-    let setup = Setup::default().with_faults();
-    let setup = setup
+    let setup = Setup::default()
+        .with_faults()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "sojourn@example.org");
     let guarded = Guarded::start_with(1, setup).await?;

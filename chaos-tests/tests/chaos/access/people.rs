@@ -307,7 +307,8 @@ async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result
     let unused =
         guarded.admin()?.invite(invitation("default", "bob@example.com", "standard")).await?;
     let server = guarded.server();
-    let (http, grpc) = (server.http_address(), server.url().replace("http://", "").parse()?);
+    let http = server.http_address();
+    let grpc = server.url().replace("http://", "").parse()?;
     let own = "origin: http://localhost\r\n";
 
     let login =

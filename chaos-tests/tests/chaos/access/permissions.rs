@@ -160,6 +160,7 @@ async fn every_row_holds() -> Result<()> {
     guarded.workspace("other").await?;
     let outsider = guarded.token("other", "super_admin").await?;
     let member = guarded.token("acme", "worker").await?;
+
     let mut tokens = BTreeMap::new();
     for permission in Permission::ALL {
         let place = if permission.is_cluster_wide() { "*" } else { "acme" };
@@ -172,9 +173,11 @@ async fn every_row_holds() -> Result<()> {
         let without = guarded.token_with("*", &others).await?;
         tokens.insert(permission.name(), (with, without));
     }
+
     let grpc = Endpoint::from_shared(guarded.server().url())?.connect().await?;
-    let web = Endpoint::from_shared(format!("http://{}", guarded.server().http_address()))?;
-    let web = web.connect().await?;
+    let web = Endpoint::from_shared(format!("http://{}", guarded.server().http_address()))?
+        .connect()
+        .await?;
 
     let unknown = || Some((Code::Unauthenticated, "no_credentials"));
     let denied = |reason: &'static str| Some((Code::PermissionDenied, reason));
@@ -183,6 +186,7 @@ async fn every_row_holds() -> Result<()> {
     for rpc in &rpcs {
         let name = rpc.path.trim_start_matches("/sojourn.v1.");
         ensure!(PUBLIC.contains(&name) == (rpc.rule == "Public"), "update PUBLIC for {name}");
+
         let mut cases = match (rpc.rule.as_str(), rpc.permission()) {
             ("Public", _) => vec![("no credentials", &grpc, "", None)],
             ("AnyIdentity", _) => {
@@ -214,6 +218,7 @@ async fn every_row_holds() -> Result<()> {
             cases.push(("no credentials", &grpc, "", unknown()));
             cases.push(("no credentials on the HTTP port", &web, "", unknown()));
         }
+
         for (case, channel, token, expected) in cases {
             let found = refusal(channel, rpc, token).await?;
             if found.as_ref().map(|(code, why)| (*code, why.as_str())) != expected {
@@ -222,6 +227,7 @@ async fn every_row_holds() -> Result<()> {
             }
         }
     }
+
     ensure!(failures.is_empty(), "{}", failures.join("\n"));
     ensure!(rpcs.len() > 100, "only {} RPCs were called", rpcs.len());
     Ok(())
@@ -301,6 +307,7 @@ async fn every_route_holds() -> Result<()> {
     guarded.workspace("acme").await?;
     let server = guarded.server();
     let outsider = guarded.token("default", "super_admin").await?;
+
     let event =
         r#"{"specversion":"1.0","id":"1","source":"shop","type":"a.b","customer":"id=ann"}"#;
     let headers = [("content-type", "application/cloudevents+json"), ("sojourn-workspace", "acme")];
@@ -312,6 +319,7 @@ async fn every_route_holds() -> Result<()> {
         line.contains("(\"/") && line.contains("Rule::") && !line.contains("Rule::Public")
     });
     ensure!(guarded_routes.count() == routes.len(), "add the new route here");
+
     for (request, place, permission, body) in routes {
         let others: Vec<_> = Permission::ALL
             .iter()
@@ -330,6 +338,7 @@ async fn every_route_holds() -> Result<()> {
             }
         }
     }
+
     for path in ["/health", "/ready", "/ready/node"] {
         ensure!(server.http(path).await?.0 == 200, "{path}");
     }

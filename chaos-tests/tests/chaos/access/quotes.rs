@@ -22,6 +22,7 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
     let api = MockApi::start(|_| (503, json!({ "error": ANN }))).await?;
     let guarded = Guarded::start_with(1, with_relay(Setup::default(), &relay.url())).await?;
     let run = async |line: &str| command(&guarded, &guarded.root, line).await;
+
     run(&format!("endpoint put crm --url {}", api.url)).await?;
     for (name, action) in [
         ("sync", "webhook: { to: crm }"),
@@ -32,11 +33,13 @@ async fn errors_and_payloads_hide_customers_from_those_who_cannot_view_them() ->
         );
         publish(&guarded.admin()?, &text).await?;
     }
+
     let hook = run("hook put form --type form.sent --customer email=/email").await?;
     let url = hook["address"].as_str().context("no URL")?;
     for body in [json!({ "email": ANN }), json!({ "other": ANN })] {
         http::post(url, &[], &body.to_string()).await?;
     }
+
     let least = ["endpoints.read", "signals.define", "cluster.read"];
     let blind = guarded.token_with("*", &least).await?;
     let reader = guarded.token_with("*", &[&least[..], &["signals.read"]].concat()).await?;

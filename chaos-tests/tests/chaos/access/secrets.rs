@@ -76,6 +76,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
         files.write("first.key", first)?;
         files.write("second.key", second).map(drop)
     };
+
     files.write("first.key", OLD_KEY)?;
     let first = Server::start(with_keys("first.key")).await?;
     let mut cluster = Cluster::grow(first, 2, with_keys("second.key")).await?;
@@ -102,6 +103,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
         api.url
     );
     says(&run(&cli, 0, &put).await?, "the secret token has not been set")?;
+
     let hook = "hook put shop --type shop.paid --customer id=/id --hmac x-mac --secret-file secret:sender --json";
     let hook = cli::json(&cli.run(hook.split(' ')).await?)?;
     let url = hook["address"].as_str().context("no address")?;
@@ -112,15 +114,18 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
         .await
     };
     delivery_gets("", 503).await?;
+
     publish(&client, JOURNEY).await?;
     let call = async |who: &str| send(&client, signal("call.go", &customer(who), who)).await;
     let timeline = |who: &str| format!("execution timeline --json --customer id={who}");
     call("ann").await?;
+
     // The same name in another workspace is another secret.
     set(&cli, 0, "token --workspace other", &new_token).await?;
     set(&cli, 0, "token --cluster", &new_token).await?;
     let mut seen = until_output(&cli, &timeline("ann"), "has not been set", true).await?;
     says(&run(&cli, 0, "secret list").await?, "not set")?;
+
     let saved = set(&cli, 0, "token", &format!("{token}\n")).await?;
     says(&saved, "used by endpoint api")?;
     says(&set(&cli, 1, "signing", "whsec_***").await?, "base64")?;
@@ -129,6 +134,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     ensure!(api.until("POST", 1).await?[0].header("x-key") == token);
     delivery_gets(&sender, 200).await?;
     ensure!(deliver(url, &token).await? == 401);
+
     says(&run(&cli, 1, "secret remove token").await?, "endpoint api")?;
     set(&cli, 0, "token", &new_token).await?;
 
@@ -148,6 +154,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     let follower = ["second.key", "first.key"][owner];
     files.write(follower, OLD_KEY)?;
     says(&run(&cli, 1, "secret rekey").await?, "lacks the key")?;
+
     write_keys(&both, &both)?;
     ensure!(cli.json(&["secret", "rekey"]).await?["encrypted"] == 5);
     ensure!(cli.json(&["secret", "rekey"]).await?["encrypted"] == 0);
@@ -156,6 +163,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     let after = cli.json(&["secret", "list"]).await?;
     ensure!(after[0]["key_id"] != before[0]["key_id"] && after[0]["problem"] == "");
     ensure!(after[0]["saved_at"] == before[0]["saved_at"]);
+
     call("cyd").await?;
     let requests = api.until("POST", 3).await?;
     ensure!(requests[1..].iter().all(|r| r.header("x-key") == new_token));
@@ -171,6 +179,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     run(&cli, 0, &format!("apply {pulled}")).await?;
     ensure!(cli.json(&["secret", "list"]).await? == after);
     seen += &endpoint;
+
     let trail = run(&cli, 0, "audit list --json").await?;
     says(&trail, "Secrets.Rekey")?;
     seen += &trail;
@@ -187,6 +196,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     run(&cli, 0, "secret remove sender --force").await?;
     delivery_gets(&sender, 503).await?;
     run(&cli, 1, "secret remove sender").await?;
+
     cluster.kill(0)?;
     seen += &std::fs::read_to_string(cluster.node(0).stderr_file())?;
     seen += &std::fs::read_to_string(cluster.node(1).stderr_file())?;

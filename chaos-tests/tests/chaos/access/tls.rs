@@ -264,8 +264,7 @@ async fn the_public_port_serves_only_intake_and_email_links() -> Result<()> {
     let put = ["hook", "put", "shop", "--type", "web.signup", "--customer", "id=/id"];
     let printed = server.commands().ends(0, &put).await?;
     let mut words = printed.split_whitespace();
-    let url = words.find(|word| word.contains("/hooks/"));
-    let url = url.context("no URL was printed")?;
+    let url = words.find(|word| word.contains("/hooks/")).context("no URL was printed")?;
     let public: SocketAddr = url.split('/').nth(2).context("no host")?.parse()?;
     assert_ne!(public, server.http_address());
     says(&server.stderr(), &format!("email links on {public}"))?;
@@ -302,8 +301,11 @@ async fn the_admin_socket_works_in_a_deep_directory_and_after_a_kill() -> Result
     let ca = Authority::new("servers")?;
     let scratch = tempfile::tempdir()?;
     let backups = scratch.path().join("backups");
-    let setup = ca.server()?.0.env("SOJOURN_ACCESS__ENABLED", "true");
-    let setup = setup.env("SOJOURN_BACKUP__TO", &text(&backups));
+    let setup = ca
+        .server()?
+        .0
+        .env("SOJOURN_ACCESS__ENABLED", "true")
+        .env("SOJOURN_BACKUP__TO", &text(&backups));
     let data = scratch.path().join("deep, ".repeat(30)).join("data");
     let socket = data.join("admin.sock");
     let admin = Cli::of(format!("unix:{}", socket.display()));
@@ -362,8 +364,7 @@ async fn an_expired_authority_degrades_the_status_although_the_nodes_certificate
     let authority = Authority::until("old", 2020)?;
     let addresses = Addresses::free();
     let files = authority.issue(&addresses.peer.ip().to_string())?;
-    let setup = Setup { addresses: Some(addresses), ..Setup::default() };
-    let setup = setup
+    let setup = Setup { addresses: Some(addresses), ..Setup::default() }
         .env("SOJOURN_CLUSTER__NAME", "oslo")
         .env("SOJOURN_LISTEN__PEER_TLS__CERT", &text(&files.cert))
         .env("SOJOURN_LISTEN__PEER_TLS__KEY", &text(&files.key))

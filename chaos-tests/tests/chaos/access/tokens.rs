@@ -149,6 +149,7 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
     let permissions = ["members.read", "members.write", "signals.send"];
     let clerk = guarded.token_with("default", &permissions).await?;
     let boss = new_token(&guarded.admin()?, "boss", "admin").await?;
+
     guarded.ends(&clerk, 0, &words("account create shop --profile sender")).await?;
     guarded.ends(&clerk, 0, &words("profile put mine --permission signals.send")).await?;
     for command in [
@@ -165,6 +166,7 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
         let text = guarded.ends(&clerk, 1, &words(command)).await?;
         says(&text, "exceeds your own")?;
     }
+
     for (command, refusal) in [
         ("account create spy --profile super_admin", "workspace.delete"),
         ("account create spy --profile acme:admin", "cannot have access to acme"),
@@ -178,6 +180,7 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
     ] {
         says(&guarded.ends(&boss, 1, &words(command)).await?, refusal)?;
     }
+
     guarded.ends(&boss, 0, &words("account update shop --profile mine")).await?;
     says(&guarded.ends(&boss, 1, &words("profile delete mine")).await?, "shop still has")?;
 
@@ -186,6 +189,7 @@ async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
         let text = guarded.ends(root, 1, &words(&command)).await?;
         says(&text, "last super administrator")?;
     }
+
     let successor = guarded.token("*", "super_admin").await?;
     guarded.ends(&successor, 0, &words("account delete root --cluster")).await?;
     says(&guarded.ends(root, 1, &["whoami"]).await?, "revoked")
@@ -251,8 +255,8 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
     }
     ensure!(other.tasks("", "", 10).await?.tasks.is_empty());
 
-    let channel = tonic::transport::Endpoint::from_shared(guarded.server().url())?;
-    let channel = channel.connect().await?;
+    let channel =
+        tonic::transport::Endpoint::from_shared(guarded.server().url())?.connect().await?;
     let with = |token: &str| {
         let header: tonic::metadata::AsciiMetadataValue = format!("Bearer {token}").parse()?;
         anyhow::Ok(move |mut request: Request<()>| {
@@ -277,7 +281,8 @@ async fn ids_and_page_tokens_of_one_workspace_find_nothing_in_another() -> Resul
     let mut take = wire::TakeCallsRequest { names: vec!["score".into()], ..Default::default() };
     let mut foreign = workers(channel.clone(), with(&outsider)?);
     ensure!(foreign.take(take.clone()).await?.into_inner().calls.is_empty());
-    (take.workspace, take.wait_ms) = ("acme".into(), 4_000);
+    take.workspace = "acme".into();
+    take.wait_ms = 4_000;
     let taken = workers(channel, with(&guarded.root)?).take(take).await?;
     let result = wire::CallResult {
         id: taken.into_inner().calls.pop().context("no call")?.id,

@@ -44,6 +44,7 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
     let client = server.client()?;
     endpoint(&client, "parting", hook.url(), 300).await?;
     publish(&client, GOODBYE).await?;
+
     // Fail the first two attempts, so that the customer re-enters while the webhook is still
     // pending.
     hook.answer_next(&[500, 500]);
@@ -56,6 +57,7 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
         Ok(hook.got().iter().any(|g| g.answered == 200).then_some(()))
     })
     .await?;
+
     // Wait for the second execution's webhook. Any wrongly repeated delivery of the first would
     // have arrived by then.
     send(&client, signal("g.leave", &who, "4")).await?;
@@ -63,6 +65,7 @@ async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result
         Ok((hook.got().iter().filter(|g| g.answered == 200).count() >= 2).then_some(()))
     })
     .await?;
+
     let got = hook.got();
     let keys: std::collections::BTreeSet<_> = got.iter().map(|g| g.key.clone()).collect();
     ensure!(got.len() == 4 && keys.len() == 2, "{got:?}");

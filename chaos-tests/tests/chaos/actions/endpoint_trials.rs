@@ -95,8 +95,11 @@ async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Re
 /// Generates an RSA key in PKCS #8, which ring cannot do. Returns `None` without `openssl`.
 fn rsa_key() -> Option<String> {
     let mut openssl = std::process::Command::new("openssl");
-    let output = openssl.args(["genpkey", "-algorithm", "RSA"]).output();
-    let output = output.ok().filter(|output| output.status.success())?;
+    let output = openssl
+        .args(["genpkey", "-algorithm", "RSA"])
+        .output()
+        .ok()
+        .filter(|output| output.status.success())?;
     String::from_utf8(output.stdout).ok()
 }
 
@@ -119,6 +122,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
         skipped("openssl is not installed");
         return Ok(());
     };
+
     let api = MockApi::start(|request| match request.line.as_str() {
         "POST /token" => (200, json!({ "access_token": "access-token" })),
         "POST /locked" => (423, json!({ "wait": 3_600 })),
@@ -127,6 +131,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
     })
     .await?;
     let bench = Bench::start().await?;
+
     let authorization = async |auth: &str, flags: &str| {
         bench.endpoint(&format!("{}/api", api.url), &format!("auth: {auth}"), flags).await?;
         let shown = bench.run(0, "endpoint try api").await?;
@@ -174,6 +179,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
         let auth = oauth(&format!("grant: jwt_bearer, {more}"));
         let bearer = authorization(&auth, &format!("--credential private_key={file}")).await?;
         ensure!(bearer == "Bearer access-token");
+
         let form = token_request();
         let start = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer&assertion=";
         let (header, claims) = verify(&pem, form.strip_prefix(start).context("the grant")?)?;
@@ -184,6 +190,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
         );
         ensure!(claims["exp"].as_i64() == claims["iat"].as_i64().map(|issued| issued + 180));
     }
+
     bench.files.write("default/pem", "not-a-key-but-secret")?;
     let refused = bench.run(1, "endpoint try api").await?;
     ensure!(
@@ -198,6 +205,7 @@ async fn each_authentication_scheme_and_a_vendors_own_status_codes_work() -> Res
     bench
         .journey("sync", "update: { to: api, id: '{{ customer.id }}', await: it }", "true")
         .await?;
+
     for (who, error, is_paused) in
         [("locked", "answered 423 Locked", false), ("migrating", "not count as an attempt", true)]
     {

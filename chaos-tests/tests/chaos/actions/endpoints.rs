@@ -56,6 +56,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     let (mut server, hook, client) = begun(setup, one_at_a_time).await?;
     let names: Vec<String> = (0..80).map(|n| format!("c{n}")).collect();
+
     // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too
     // slowly for that.
     client.pause_sending(SendingScope::Workspace, "backlog", "ann").await?;
@@ -63,6 +64,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
         send(&client, signal("p.start", &customer(name), "1")).await?;
     }
     client.resume_sending(SendingScope::Workspace, "ann").await?;
+
     let got = until("half of them arrived", Duration::from_secs(30), async || {
         let got = hook.got();
         Ok((got.len() >= 50).then_some(got))
@@ -71,6 +73,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let sent: Vec<&str> = names.iter().map(String::as_str).take(order.len()).collect();
     ensure!(order == sent, "they arrived as {order:?}");
+
     // The limiter allows a burst of one second's requests, and then the steady rate. The slack
     // allows for a delayed first request.
     let slack = 0.2;
@@ -80,6 +83,7 @@ async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
         ensure!(seconds + slack >= least, "{n} arrived after {seconds} s");
     }
     ensure!(state(&client).await?.waiting > 0, "the others wait");
+
     server.kill()?;
     server.again().await?;
     let got = arrived(&hook, names.len()).await?;
@@ -96,6 +100,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     let shut = Endpoint { rate: 0.001, concurrency: 1, ..Endpoint::default() };
     let setup = Setup { shards: 1, ..Setup::default() };
     let (_server, hook, client) = begun(setup, shut).await?;
+
     let names: Vec<String> = (0..1_300).map(|n| format!("c{n}")).collect();
     for name in &names {
         send(&client, signal("p.start", &customer(name), "1")).await?;
@@ -107,6 +112,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     })
     .await?;
     ensure!(hook.got().len() == 1, "{:?}", hook.got());
+
     let open = Endpoint {
         name: "hook".into(),
         url: hook.url().into(),
@@ -114,6 +120,7 @@ async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
         ..Endpoint::default()
     };
     client.put_endpoint(open, "story").await?;
+
     let got = arrived(&hook, names.len()).await?;
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let first = order.iter().zip(&names).position(|(a, b)| a != b);
@@ -138,11 +145,13 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
         ..Endpoint::default()
     };
     let (server, hook, client) = begun(Setup::default(), fragile).await?;
+
     hook.answer_always(503);
     let names: Vec<String> = (0..40).map(|n| format!("c{n}")).collect();
     for name in &names {
         send(&client, signal("p.start", &customer(name), "1")).await?;
     }
+
     let open = until("the breaker is open", Duration::from_secs(20), async || {
         let state = state(&client).await?;
         Ok((state.breaker() == Breaker::Open && state.running == 0).then_some(state))
@@ -151,6 +160,7 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     ensure!(open.failures >= 3 && open.open_until.is_some(), "{open:?}");
     ensure!(open.error.contains("503"), "{open:?}");
     ensure!(open.waiting > 0, "{open:?}");
+
     // The breaker's state appears in the CLI's JSON and table output, and in the metrics.
     let listed = json(&server.run(["endpoint", "list", "--json"]).await?)?;
     let breaker = &listed[0]["state"]["breaker"];
@@ -159,6 +169,7 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     let table = server.run(["endpoint", "list"]).await?;
     let table = String::from_utf8(table.stdout)?;
     ensure!(table.contains("open") && table.contains("503"), "{table}");
+
     let (_, metrics) = server.http("/metrics").await?;
     let waiting: u64 = metrics
         .lines()
@@ -194,6 +205,7 @@ async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Resu
     ensure!(closed.breaker() == Breaker::Closed, "{closed:?}");
     ensure!(closed.failures == 0 && closed.error.is_empty());
     ensure!(closed.done == names.len() as u64, "{closed:?}");
+
     // The timelines must count only requests that were sent. Waiting for the breaker is not an
     // attempt.
     let mut attempted = 0;
@@ -225,6 +237,7 @@ async fn a_repaired_endpoint_gets_its_backlog_immediately() -> Result<()> {
         ..Endpoint::default()
     };
     let (server, hook, client) = begun(Setup::default(), fragile.clone()).await?;
+
     hook.answer_always(500);
     for name in ["a", "b", "c"] {
         send(&client, signal("p.start", &customer(name), "1")).await?;
@@ -233,6 +246,7 @@ async fn a_repaired_endpoint_gets_its_backlog_immediately() -> Result<()> {
         Ok((state(&client).await?.breaker() == Breaker::Open).then_some(()))
     })
     .await?;
+
     // Updating the endpoint must close the breaker without waiting for its one-hour pause.
     let repaired = Hook::listen(b"none").await?;
     let put = server
@@ -286,6 +300,7 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
     let refused = client.delete_endpoint("hook", "story").await;
     let error = refused.err().context("it was deleted")?;
     ensure!(error.message().contains("used by the live version of ping"), "{error}");
+
     for (url, first, max, field) in [
         ("http://ann:secret@localhost/", 0, 0, "endpoint.url"),
         ("http://ann@localhost/", 0, 0, "endpoint.url"),
@@ -304,6 +319,7 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
         let named = error.violations().first().map(|v| v.field.clone());
         ensure!(named.as_deref() == Some(field), "{error:?}");
     }
+
     let bare = PING.replace(
         "      - webhook: { to: hook, body: { who: \"{{ customer.id }}\" } }\n",
         "      - log: hello\n",

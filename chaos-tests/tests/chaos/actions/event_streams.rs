@@ -154,8 +154,8 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     says(&run(cli, 1, "endpoint delete sink").await?, "event stream")?;
 
     for step in ["placed", "paid", "shipped"] {
-        let old = signal(&format!("order.{step}"), &customer("old"), step);
-        let old = old.time("2020-01-01T00:00:00Z".parse()?);
+        let old = signal(&format!("order.{step}"), &customer("old"), step)
+            .time("2020-01-01T00:00:00Z".parse()?);
         send(client, old.history(History::Last)).await?;
     }
     order(client, "ann", &["placed", "paid", "shipped"]).await?;

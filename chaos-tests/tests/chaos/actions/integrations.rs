@@ -217,6 +217,7 @@ async fn the_onboarding_example_runs_with_one_command() -> Result<()> {
         skipped("SOJOURN_PYTHON names no interpreter");
         return Ok(());
     };
+
     let run = tokio::process::Command::new(python)
         .arg(binary::workspace().join("examples/connected/run.py"))
         .env("SOJOURN_BIN", binary::sojourn()?)
@@ -224,6 +225,7 @@ async fn the_onboarding_example_runs_with_one_command() -> Result<()> {
         .output();
     let run = tokio::time::timeout(Duration::from_secs(120), run).await??;
     ensure!(run.status.success(), "{run:?}");
+
     let printed = String::from_utf8_lossy(&run.stdout);
     let mut rest: &str = &printed;
     for step in [

@@ -125,15 +125,18 @@ async fn one_token_refresh_serves_all_waiting_calls() -> Result<()> {
         }
     })
     .await?;
+
     let bench = Bench::start().await?;
     bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), OAUTH_FLAGS).await?;
     bench.journey("sync", UPDATE, "true").await?;
+
     for (round, refresh_token) in ["secret-refresh_token", "rotated-0"].into_iter().enumerate() {
         valid.lock().clear();
         let names: Vec<String> = (0..20).map(|n| format!("c{round}-{n}")).collect();
         let ended =
             futures::future::try_join_all(names.iter().map(|who| bench.call("sync", who))).await?;
         ensure!(ended.iter().all(|execution| execution.stage == "expected"));
+
         let refreshes = api.requests("POST /token");
         ensure!(refreshes.len() == round + 1, "{refreshes:?}");
         let form = format!(
@@ -168,11 +171,13 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
         }
     })
     .await?;
+
     let bench = Bench::start().await?;
     bench.files.write("default/url", &format!("{}/hooks/secret-path-0123", api.url))?;
     let flags = format!("{OAUTH_FLAGS} --credential url=url");
     bench.endpoint(&api.url, &oauth(&format!("{}/token", api.url)), &flags).await?;
     bench.journey("echo", UPDATE, "true").await?;
+
     let mut seen = String::new();
     let timeline_has = async |who: &str, words: &str| {
         until(words, Duration::from_secs(40), async || {
@@ -180,12 +185,15 @@ async fn secrets_that_a_receiver_echoes_reach_no_timeline_status_or_log() -> Res
         })
         .await
     };
+
     send(&bench.client, signal("echo.go", &customer("bad"), "1")).await?;
     seen += &timeline_has("bad", "invalid_client").await?;
     seen += &bench.run(0, "endpoint list --json").await?;
+
     is_refusing.store(false, SeqCst);
     seen += &timeline_has("bad", "answered 500").await?;
     seen += &bench.run(0, "endpoint list --json").await?;
+
     ensure!(bench.call("echo", "good").await?.stage == "expected");
     seen += &timeline_has("good", "[redacted]").await?;
     ensure!(api.requests("PUT /hooks/secret-path-0123/records/good").len() == 1);
@@ -245,12 +253,14 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
         (200, Value::Null)
     })
     .await?;
+
     let mut bench = Bench::start().await?;
     let put =
         format!("endpoint put crm --url {} --backoff-first 100ms --backoff-max 100ms", api.url);
     bench.run(0, &put).await?;
     publish(&bench.client, LEAD).await?;
     publish(&bench.client, CHURN).await?;
+
     let ann = customer("ann");
     for kind in ["lead.created", "lead.won", "lead.churned", "lead.noted"] {
         send(&bench.client, signal(kind, &ann, kind)).await?;
@@ -259,11 +269,13 @@ async fn updates_of_one_record_keep_their_order_across_journeys_and_a_crash() ->
         e.owed.len() == 1
     })
     .await?;
+
     bench.server.crash().await?;
     api.until("", api.requests("").len() + 2).await?;
     is_failing.store(false, SeqCst);
     until_execution(&bench.server.client()?, &ann, "churn", "is settled", |e| e.owed.is_empty())
         .await?;
+
     let written = written.lock().clone();
     ensure!(written == ["unrelated", "first", "second", "third"], "{written:?}");
     Ok(())

@@ -99,21 +99,25 @@ async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> R
         Ok(all.into_iter().find_map(|e| e.disabled))
     })
     .await?;
+
     server.kill()?;
     server.again().await?;
     start(&client, "bob").await?;
     let gone = until_state(&client, "bob waits", |s| s.disabled && s.waiting == 1).await?;
     ensure!(gone.error.contains("410") && gone.failing_since.is_some(), "{gone:?}");
+
     let table = server.run(["endpoint", "list"]).await?;
     let table = String::from_utf8(table.stdout)?;
     ensure!(table.contains("disabled since"), "{table}");
-    let shown = ["execution", "show", "--customer", "id=bob", "--journey", "ping"];
-    let shown = String::from_utf8(server.run(shown).await?.stdout)?;
+    let show = ["execution", "show", "--customer", "id=bob", "--journey", "ping"];
+    let shown = String::from_utf8(server.run(show).await?.stdout)?;
     ensure!(shown.contains("endpoint   hook: disabled since"), "{shown}");
     ensure!(hook.got().len() == 1, "nothing is sent: {:?}", hook.got());
+
     // Saving the endpoint again re-enables it, even with unchanged settings.
     put(&client, hook.url(), once()).await?;
     taken(&hook, &["bob"]).await?;
+
     let again = Command::new("ann", "the receiver is back");
     let there = ExecutionRef::Id(ann.id);
     let number = ann.failed[0].number;

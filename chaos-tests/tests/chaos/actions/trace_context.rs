@@ -42,6 +42,7 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
         if down.load(Ordering::Relaxed) { (503, Value::Null) } else { (200, Value::Null) }
     })
     .await?;
+
     let mut server = Server::start(Setup::default()).await?;
     let delays = "--backoff-first 100ms --backoff-max 200ms --breaker-failures 1000";
     let put = format!("endpoint put crm --url {} {delays}", crm.url);
@@ -59,6 +60,7 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     send(&client, created("none")).await?;
     let again = send(&client, created("field").traceparent(trace(9))).await?;
     ensure!(again.duplicate && !again.content_differs);
+
     let json = |who: &str, own: &str| {
         let identifiers = [json!({ "name": "id", "value": who })];
         json!({ "id": "1", "source": "story", "type": "lead.created", "identifiers": identifiers, "data": { "who": who }, "traceparent": own })
@@ -84,10 +86,12 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
         let answer = post(&url, &headers, &body.to_string()).await?;
         ensure!(answer.status / 100 == 2, "{answer:?}");
     }
+
     crm.until("POST", 1).await?;
     server.crash().await?;
     let failed = crm.requests("POST").len();
     is_down.store(false, Ordering::Relaxed);
+
     let expected = [
         ("new field", trace(1)),
         ("new invalid", String::new()),
@@ -111,6 +115,7 @@ async fn a_trace_follows_its_signal_through_retries_a_crash_and_a_hold() -> Resu
     let checked = signal("lead.checked", &customer("none"), "2");
     send(&client, checked.traceparent(trace(5))).await?;
     cli.ends(0, &command("resume")).await?;
+
     let worker = cli.command(["worker", "score", "--", "printenv", "TRACEPARENT"])?;
     let mut worker = tokio::process::Command::from(worker);
     let _worker = worker.kill_on_drop(true).spawn()?;

@@ -61,6 +61,7 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
     until_execution(&client, &who, "score", "has its score", |e| e.stage == "two").await?;
+
     let got = hook.got();
     let answers: Vec<u16> = got.iter().map(|g| g.answered).collect();
     ensure!(answers == [500, 502, 200], "it answered {answers:?}");
@@ -71,6 +72,7 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
         let skew = one.at / 1_000_000 - one.timestamp;
         ensure!((0..=5).contains(&skew), "its timestamp is {skew} s old");
     }
+
     let happened = events(&timeline(&client, &who, "score").await?);
     let attempts: Vec<_> = happened
         .iter()
@@ -190,6 +192,7 @@ stages:
 async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     let (mut server, hook, client) = with_hook().await?;
     publish(&client, SCORE).await?;
+
     // Ann's webhook fails first, so that a retry is pending when the server is killed.
     hook.answer_always(500);
     client
@@ -201,6 +204,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
         Ok((!hook.got().is_empty()).then_some(()))
     })
     .await?;
+
     // These signals are acknowledged just before the kill.
     let many: Vec<_> = (0..60).map(|n| customer(&format!("c{n}"))).collect();
     let mut pending = Vec::new();
@@ -210,10 +214,12 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     for answer in pending {
         answer.await?.receipt().context("a receipt")?;
     }
+
     server.kill()?;
     let before = hook.got().len();
     hook.answer_always(200);
     server.again().await?;
+
     for who in many.iter().chain([&ann]) {
         let ended =
             until_execution(&client, who, "score", "has its score", |e| e.stage == "two").await?;
@@ -223,6 +229,7 @@ async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     let got = hook.got();
     ensure!(got.len() > before, "nothing was sent after the restart");
     ensure!(got.iter().all(|g| g.signed == Some(true)), "all are signed");
+
     // Ann's webhook was attempted both before and after the crash, with the same idempotency key.
     let id = execution(&client, &ann, "score").await?.id;
     let mut keys: Vec<_> = got.iter().filter(|g| g.key.starts_with(&id)).collect();
@@ -273,9 +280,11 @@ stages:
     let published = client.publish(text, "story").await?;
     let warned = published.problems.iter().filter(|p| p.warning && p.line > 0);
     ensure!(warned.count() == 2, "there is no relay, and no template: {:?}", published.problems);
+
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
     until_execution(&client, &who, "others", "owes nothing", |e| e.owed.is_empty()).await?;
+
     let happened = events(&timeline(&client, &who, "others").await?);
     let mut outcomes = Vec::new();
     for (_, _, what) in &happened {

@@ -168,14 +168,17 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     publish(&client, CHECK).await?;
     ask(&client, "ann", 1).await?;
     ask(&client, "bob", 2).await?;
+
     let (say, mut heard) = worker(&server.url(), 1, 4_000).await?;
     let first = next_call(&mut heard).await?;
+
     // The first worker is at capacity, so the second gets the other call. It also gets the first
     // call once that lease expires.
     let (other, mut others) = worker(&server.url(), 1, 60_000).await?;
     let second = next_call(&mut others).await?;
     ensure!(second.customer != first.customer, "two have one call");
     other.send(done(&second, 900)).await?;
+
     let mut again = None;
     while again.is_none() {
         let next = tokio::time::timeout(Duration::from_secs(20), others.message());
@@ -185,6 +188,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
     }
     let again = again.context("it comes again")?;
     ensure!(again.key == first.key && again.attempt == 2, "{again:?}");
+
     say.send(done(&first, 1)).await?;
     loop {
         let next = tokio::time::timeout(Duration::from_secs(20), heard.message()).await??;
@@ -193,6 +197,7 @@ async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Resu
             break;
         }
     }
+
     other.send(done(&again, 900)).await?;
     for who in ["ann", "bob"] {
         until_execution(&client, &customer(who), "check", "is good", |e| e.stage == "good").await?;
@@ -206,6 +211,7 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, CHECK).await?;
+
     let calls = Arc::new(AtomicUsize::new(0));
     let counted = calls.clone();
     let worker = client.worker(["score"]).capacity(16).lease(Duration::from_secs(2));
@@ -213,6 +219,7 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
         counted.fetch_add(1, Ordering::Relaxed);
         async { Ok(json!({ "points": 700 })) }
     }));
+
     const MANY: usize = 60;
     for n in 0..MANY {
         ask(&client, &format!("c{n}"), 1).await?;
@@ -220,6 +227,7 @@ async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()>
             cluster.kill(2)?;
         }
     }
+
     for n in 0..MANY {
         let who = customer(&format!("c{n}"));
         until_execution(&client, &who, "check", "is good", |e| e.stage == "good").await?;

@@ -62,6 +62,7 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
         std::fs::write(&hook, HOOK)?;
         let words = format!("shop --workspace {} --file {}", names[3], hook.display());
         let url = put_hook(&server.commands(), &words).await?;
+
         let mut uploads =
             ["crm", "visitor"].map(|name| (name, "id,who,type,time,amount,source\n".to_owned()));
         let mut rng = StdRng::seed_from_u64(seed);
@@ -78,6 +79,7 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
             let source = ["ads", "mail", "search", "test"][rng.random_range(0..4)];
             let amount = f64::from(rng.random_range(1..200_u32)) / 4.0;
             let time = Timestamp::from_second(1_768_500_000 + 130_000 * id)?;
+
             csv += &format!("{id},{cells},{kind},{time},{amount},{source}\n");
             let data = json!({ "amount": amount, "source": source });
             let one = signal(kind, &id.to_string(), &identifiers).time(time).data(&data)?;
@@ -97,19 +99,23 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
             }
             signals.push(one);
         }
+
         for (identifier, rows) in uploads {
             upload(&server, &names[4], identifier, rows).await?;
         }
+
         for some in signals.chunks(20) {
             values(&early, SALES).await?;
             for one in some {
                 send(&early, one.clone()).await?;
             }
         }
+
         signals.shuffle(&mut rng);
         for one in signals {
             send(&late, one).await?;
         }
+
         let path = folder.path().join("events.csv").display().to_string();
         std::fs::write(&path, csv)?;
         let flags = "--json --history --no-resume --id id --customer crm=crm --customer visitor=visitor --type type --time time";
@@ -141,6 +147,7 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
     let client = server.client()?;
     link_identifiers(&client).await?;
     publish(&client, BROWSE).await?;
+
     // Three weeks ago, Ann used two devices and bought, and Bob left. Her events are imported, and
     // his are late.
     let events = [
@@ -156,12 +163,14 @@ async fn executions_count_by_their_own_outcome_and_at_its_event_time() -> Result
             .time(Timestamp::now() - SignedDuration::from_hours(500 - hour));
         send(&client, if hour < 4 { one.history(History::Last) } else { one }).await?;
     }
+
     // In the next version, buying is no longer the end, so Cy is in progress.
     publish(&client, &BROWSE.replace("end: converted", "transitions: [{ to: gone, on: left }]"))
         .await?;
     for kind in ["visit", "paid"] {
         send(&client, signal(kind, kind, "crm=cy")).await?;
     }
+
     let cards = "
 dashboard: browse
 cards:
@@ -170,6 +179,7 @@ cards:
   - { title: Dropped off, type: number, stages_of: browse, metric: drop_offs }";
     let found = values(&client, cards).await?;
     ensure!(found == json!([[4.0], [1.0 / 3.0], [1.0]]), "{found}");
+
     for (days, entered, exited) in [(7, 1, 0), (30, 4, 3)] {
         let request = wire::GetDailyCountsRequest { days, ..Default::default() };
         let period = client.daily_counts(request).await?.current.unwrap_or_default();
@@ -201,6 +211,7 @@ stages:
   - { stage: packed, transitions: [{ to: paid, on: paid }] }
   - { stage: paid, end: converted }";
     publish(&client, journey).await?;
+
     let events = [
         ("placed", json!({ "order": 1, "amount": 900 })),
         ("placed", json!({ "order": 2, "amount": "20" })),
@@ -214,6 +225,7 @@ stages:
         let one = signal(kind, &id.to_string(), "crm=7 email=ann@example.org").data(&data)?;
         send(&client, one.attributes(&json!({ "plan": "plus" }))?).await?;
     }
+
     let cards = "
 dashboard: orders
 exclude: [{ event.test: true }, { customer.email: { contains: '@staff.' } }]
@@ -225,6 +237,7 @@ cards:
   - { title: Ann, type: number, variables: { p: signal.attributes.plan }, where: { customer.email: ann@example.org, vars.p: plus } }";
     let found = values(&client, cards).await?;
     ensure!(found == json!([[915.0], [915.0], [2.0], [1840.0], [1.0]]), "{found}");
+
     // The payment counts whichever of its orders is selected.
     for order in [1, 2] {
         let cards = format!(
@@ -258,6 +271,7 @@ stages:
   - { stage: b, transitions: [{ to: bought, on: paid }] }
   - { stage: bought, end: converted }";
     publish(&client, journey).await?;
+
     // Only the first purchase precedes the split. The second comes from a sender that omits
     // fractions of a second.
     let split: i64 = 1_768_500_000_500;
@@ -267,6 +281,7 @@ stages:
             send(&client, one.time(Timestamp::from_millisecond(time)?)).await?;
         }
     }
+
     let found = client.experiments("offer", None).await?;
     let period = &found[0].periods[0];
     let goals: u64 = period.groups.iter().map(|group| group.goals).sum();

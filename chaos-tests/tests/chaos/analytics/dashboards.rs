@@ -191,6 +191,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
             .with_context(|| format!("{card} was accepted"))?;
         ensure!(error.to_string().contains(cause), "{card}: {error}");
     }
+
     let broken = "{ dashboard: b, position: -1, cards: [{ title: T, type: number, paths: gone }, { title: U, type: number }] }";
     let saved = client.put_dashboard(broken, Some(0), "test").await?;
     ensure!(saved.warnings[0].contains("gone"));
@@ -219,6 +220,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
     }
     let run = ["dashboard", "run", "--file", &name];
     says(&shop.server.commands().ends(1, &run).await?, "a.yaml: line 2")?;
+
     std::fs::write(&file, "# Kept\ndashboard: a\n")?;
     shop.run(&["dashboard", "put", &file.to_string_lossy()]).await?;
     ensure!(shop.run(&["dashboard", "show", "a"]).await?.contains("# Kept"));

@@ -95,6 +95,7 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
         any::<prop::sample::Index>(),
     );
     let mut runner = TestRunner::deterministic();
+
     for case in 0..scaled(12) {
         let (rows, order, cut) =
             logs.new_tree(&mut runner).map_err(|e| anyhow::anyhow!("{e}"))?.current();
@@ -118,6 +119,7 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
                 ];
             }
         }
+
         let file = write_log(&dir, "log.csv", &events)?;
         let workspace = format!("case-{case}");
         // Importing the whole file after its parts must add nothing.
@@ -128,6 +130,7 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
                 "{summary} for {events:?}"
             );
         }
+
         let expected = report(&cli, "all", &[&[file.as_str()], &COLUMNS[..]].concat()).await?;
         for source in [&[][..], &["--definition", "log"]] {
             let found =
@@ -151,6 +154,7 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
     let cli = server.commands();
     let dir = TempDir::new()?;
     let client = server.client()?;
+
     let released = [
         ("Create Fine", "Create_Fine", "row-145e15249a8c7031e996e913"),
         ("Créer l'amende", "Creer_l_amende", "row-894a79d3966d03845933b1b9"),
@@ -166,11 +170,13 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
             sojourn_client::Signal::with_id(kind, id).source("import").customer("user", "ann");
         crate::support::send(&client, signal.time("2026-03-01T00:00:00Z".parse()?)).await?;
     }
+
     let mut events = vec![("ann", "Amount < 1000", 0)];
     events.extend(released.map(|(title, ..)| ("ann", title, 0)));
     let summary = import(&cli, "default", &write_log(&dir, "log.csv", &events)?, &COLUMNS).await?;
     ensure!(summary["fates"]["duplicate"] == 3 && summary["content_differs"] == 0, "{summary}");
     ensure!(summary["kept_for_paths"] == 1, "{summary}");
+
     let activities = report(&cli, "activities", &["--definition", "log"]).await?;
     ensure!(events.iter().all(|event| activities[event.1]["events"] == 1), "{activities}");
     Ok(())

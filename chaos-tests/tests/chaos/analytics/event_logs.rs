@@ -67,11 +67,13 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         ensure!(ended.status.success(), "{args:?}: {error}");
         Ok(String::from_utf8(ended.stdout)?)
     };
+
     let log = write("orders.csv", &orders())?;
     let columns = ["--customer", "order=Order", "--type", "Step", "--time", "Time"];
     let import =
         [&["signal", "import", "--no-resume", "--paths", "log", &log][..], &columns].concat();
     run(&import).await?;
+
     // Reports can refer to activities and columns by their names in the file.
     for config in [
         r#"{ "goals": "Send bill", "funnel": { "steps": ["Take Order", "Send bill"] } }"#,
@@ -90,6 +92,7 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         let of_server = run(&asked).await?;
         ensure!(of_file == of_server, "{of_file}\n{of_server}");
     }
+
     let definition = write("d.yaml", DEFINITION)?;
     let journey = write("j.yaml", JOURNEY)?;
     let elsewhere = r#"{ "not": { "vars": { "land": "NL" } } }"#;
@@ -103,14 +106,17 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         ensure!(of_file == of_server, "{of_file}\n{of_server}");
         ensure!(of_file.contains("\"Send bill\""), "{of_file}");
     }
+
     let known = ["path", "customers", "--variable", "land=signal.data.Country"];
     let known =
         run(&[&known[..], &["--filter", r#"{ "vars": { "land": "BE" } }"#]].concat()).await?;
     ensure!(known.contains("BE") && !known.contains("NL"), "{known}");
+
     run(&["path", "publish", &definition]).await?;
     run(&["path", "merge", "log", "orders", "--into", "both"]).await?;
     let both = run(&["path", "customers", "--definition", "both"]).await?;
     ensure!(both.contains("Take Order") && both.contains("amount"), "{both}");
+
     let hidden = write("hidden.json", r#"{ "hide": "Check_credit" }"#)?;
     let dfg = ["path", "report", "--config", &hidden, "--report", "dfg"];
     let dfg = run(&dfg).await?;

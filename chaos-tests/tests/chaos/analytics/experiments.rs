@@ -47,8 +47,9 @@ fn measured(control: u32) -> String {
 
 /// Pays in euros, some days ago.
 async fn pay(client: &Client, who: &Identifier, amount: Value, days_ago: i64) -> Result<()> {
-    let paid = Signal::new("shop.paid").customer(&who.name, &who.value);
-    let paid = paid.data(&json!({ "amount": amount, "currency": "EUR" }))?;
+    let paid = Signal::new("shop.paid")
+        .customer(&who.name, &who.value)
+        .data(&json!({ "amount": amount, "currency": "EUR" }))?;
     send(client, paid.time(ago(days_ago))).await.map(drop)
 }
 

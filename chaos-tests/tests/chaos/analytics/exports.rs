@@ -72,6 +72,7 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
     if python("read_export.py").is_none() {
         return Ok(());
     }
+
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
@@ -82,6 +83,7 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
         let signal = Signal::new("shop.opened").customer("id", name);
         send(&client, signal.data(&data)?).await?;
     }
+
     for format in ["csv", "jsonl", "parquet", "xlsx"] {
         let file = format!("{}/signals.{format}", server.scratch().display());
         ends(&cli, 0, &format!("export signals --exact -o {file}")).await?;
@@ -101,6 +103,7 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
         found.sort_unstable();
         ensure!(found == names, "{format}: {found:?}");
     }
+
     let guarded = ends(&cli, 0, "export signals").await?;
     for part in [r#","=""=1+1""","#, ",+15550100,", "(1 in all)", "--exact"] {
         says(&guarded, part)?;

@@ -59,7 +59,8 @@ impl Shoppers {
     }
 
     async fn shop(&self, n: usize) -> Result<()> {
-        let (visitor, both) = (format!("visitor=v{n}"), format!("visitor=v{n} crm=c{n}"));
+        let visitor = format!("visitor=v{n}");
+        let both = format!("visitor=v{n} crm=c{n}");
         let steps: &[&str] = match n % 5 {
             0 => &["added", "login", "paid"],
             1 => &["login", "added", "emptied"],
@@ -116,8 +117,8 @@ async fn load(cli: &Cli, directory: &Path, night: usize) -> Result<Vec<Value>> {
     let mut summaries = Vec::new();
     for format in FORMATS {
         for table in TABLES {
-            let args = arguments(directory, table, format, night);
-            let args = args.iter().map(String::as_str).chain(["--page-size=100"]);
+            let base = arguments(directory, table, format, night);
+            let args = base.iter().map(String::as_str).chain(["--page-size=100"]);
             summaries.push(cli.json(&args.collect::<Vec<_>>()).await?);
         }
     }
@@ -135,10 +136,12 @@ async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>
             .map(|row| Value::from_iter(fields.iter().map(|f| row[*f].clone())).to_string())
             .collect()
     };
+
     for format in FORMATS {
         let script = python("read_export.py").context("no Python")?;
         let request = json!({ "directory": directory, "format": format });
         let found = run_script(script, request).await?;
+
         let context = format!("{format}: DuckDB computed {found}, but the report is {report}");
         ensure!(found["repeated"] == 0, "{context}");
         ensure!(found["signals"] == json!(signals), "{signals:?}; {context}");
@@ -154,6 +157,7 @@ async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>
             let is_equal = !expected.is_empty() && fields(&found, name, names) == expected;
             ensure!(is_equal, "{name}; {context}");
         }
+
         for stage in list(&found, "stages") {
             let expected =
                 list(report, "stages").into_iter().find(|s| s["stage"] == stage["stage"]);

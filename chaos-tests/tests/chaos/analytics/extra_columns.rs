@@ -65,6 +65,7 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
         let order = signal("shop.ordered", name, &format!("crm={name}")).data(&data)?;
         send(&client, order.attributes(&json!({ "city": city }))?).await?;
     }
+
     let stages = Paths::Stages { journey: "orders", version: 0 };
     revenue(&client, stages, "activity", json!({ "placed": 123.0 })).await?;
     for paths in [stages, Paths::All] {
@@ -75,6 +76,7 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
             revenue(&client, paths, by, expected).await?;
         }
     }
+
     let command = Command::new("ann", "test");
     client.erase_customer(&who("crm=cat"), &command, Default::default()).await?;
     for (by, expected) in [

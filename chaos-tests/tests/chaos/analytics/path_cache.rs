@@ -99,6 +99,7 @@ async fn agrees_with_traces(
         }),
         ..Default::default()
     };
+
     let mut expected = Vec::new();
     let mut service = PathsClient::connect(node.url()).await?;
     for shard in service.traces(request).await?.into_inner().shards {
@@ -111,6 +112,7 @@ async fn agrees_with_traces(
             expected.push(row.to_string());
         }
     }
+
     let cases = report["cases"]["cases"].as_array().context("no cases")?;
     let row = |case: &Value| {
         let channel = journey.is_empty().then(|| &case["vars"]["channel"]);
@@ -135,6 +137,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
         prepare(&sender.with_workspace(workspace)).await?;
     }
     link_identifiers(&sender.with_workspace("linked")).await?;
+
     let mut rng = StdRng::seed_from_u64(36);
     let mut hour = 0;
     for round in 0..6 {
@@ -161,6 +164,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                 )
                 .await?;
             }
+
             let command = || Command::new("ann", "test");
             let linked = |name: &str| format!("crm={name} visitor={name}");
             if round == 0 {
@@ -187,6 +191,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             } else if round == 2 {
                 sender.erase_customer(&who("crm=erased"), &command(), Default::default()).await?;
             }
+
             // A merge finishes in the background, so compare only while the complete scan stays the
             // same.
             let kept = kept.with_workspace(workspace);
@@ -206,6 +211,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                 json!(found),
                 json!(expected)
             );
+
             let cases = found[3]["cases"]["cases"].as_array().context("no paths")?;
             ensure!(cases.len() >= 5, "{cases:?}");
             for (journey, report) in [("", &found[3]), ("purchase", &found[2])] {
@@ -234,6 +240,7 @@ async fn each_path_and_execution_has_the_values_from_its_own_end() -> Result<()>
     for (id, (kind, hour, channel)) in events.into_iter().enumerate() {
         send(&client, event(kind, &id.to_string(), "crm=7", hour, channel)?).await?;
     }
+
     let config = json!({ "variables": { "channel": "signal.data.channel" } }).to_string();
     let stages = Paths::Stages { journey: "purchase", version: 0 };
     let in_order = ["search", "newsletter", "ads"];
@@ -348,8 +355,12 @@ async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Res
         send(&client, order("shop.delivered", number, data)?).await?;
     }
     let config = json!({ "pivot": { "rows": "event.note" } }).to_string();
-    let refusal = client.path_report("pivot", &config, Paths::All).await.err();
-    let refusal = refusal.context("the notes cannot fit")?.to_string();
+    let refusal = client
+        .path_report("pivot", &config, Paths::All)
+        .await
+        .err()
+        .context("the notes cannot fit")?
+        .to_string();
     ensure!(
         refusal.contains("need about 1 MiB") && refusal.contains("reports.memory_bytes"),
         "{refusal}"

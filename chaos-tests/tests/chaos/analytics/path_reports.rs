@@ -62,6 +62,7 @@ async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
         "--time-zone",
         "Asia/Tokyo",
     ];
+
     let found = json(&server.run(report).await?)?;
     let of_file = json(&server.run([&report[..], &[&log], &COLUMNS].concat()).await?)?;
     ensure!(found == of_file, "{found:#}\n{of_file:#}");
@@ -78,6 +79,7 @@ async fn analytics_are_the_same_for_a_file_and_a_server() -> Result<()> {
         let value = found.pointer(pointer).unwrap_or(&Value::Null);
         ensure!(*value == expected, "{pointer}: {value}");
     }
+
     let since = ["--json", "path", "customers", "--since", "2026-03-01"];
     for (zone, customers) in [("UTC", 2), ("Asia/Tokyo", 3)] {
         let found = json(&server.run([&since[..], &["--time-zone", zone]].concat()).await?)?;

@@ -109,11 +109,13 @@ async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
         ensure!(ran.status.code() == Some(code), "{command:?}: {ran:?}");
         Ok(String::from_utf8(ran.stdout)?)
     };
+
     // An incomplete definition can be saved as a draft, but not published.
     let saved: Value = serde_json::from_str(&run(&server, &["put", &begun], 0).await?)?;
     ensure!(saved["saved"] == true, "{saved}");
     ensure!(run(&server, &["list"], 0).await?.trim() == "[]");
     run(&server, &["publish", "--draft", "visits"], 1).await?;
+
     // The draft survives a crash, and overwriting it requires its current revision.
     server.kill()?;
     server.again().await?;
@@ -124,6 +126,7 @@ async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
     let shown: Value =
         serde_json::from_str(&run(&server, &["show", "visits", "--draft"], 0).await?)?;
     ensure!(shown["text"] == "paths: visits\ntouchpoints: web.opened\n", "{shown}");
+
     run(&server, &["publish", "--draft", "visits"], 0).await?;
     let listed: Value = serde_json::from_str(&run(&server, &["list"], 0).await?)?;
     ensure!(listed[0]["active"] == true, "{listed}");
@@ -151,20 +154,24 @@ async fn customers_selected_from_a_report_get_a_signal_once() -> Result<()> {
         send(&client, signal("shop.seen", &customer(name), "seen")).await?;
     }
     send(&client, signal("shop.paid", &customer("cleo"), "paid")).await?;
+
     let filter = r#"{"lacks":"shop.paid"}"#;
     let command = ["path", "signal", "shop.offer", "--filter", filter, "--yes"];
     let all = server.run(["path", "signal", "shop.offer", "--yes"]).await?;
     ensure!(all.status.code() == Some(2), "to everybody: {all:?}");
+
     let asked = server.run(&command[..5]).await?;
     let printed = String::from_utf8_lossy(&asked.stdout).into_owned();
     ensure!(printed.starts_with("2 customers would get shop.offer"), "{printed}");
     let stages = async || report(&client, "end_activities", SHOP_STAGES).await;
     ensure!(stages().await? == json!({ "looks": 2, "bought": 1 }));
+
     for fate in ["moved", "duplicate"] {
         let sent = json(&server.run([&["--json"][..], &command].concat()).await?)?;
         ensure!(sent["fates"] == json!({ fate: 2 }), "{sent}");
         ensure!(stages().await? == json!({ "offered": 2, "bought": 1 }));
     }
+
     // Variables taken from signals can also break down a report on a journey's stages.
     const BY_TYPE: &str =
         r#"{ "variables": { "last": "signal.type" }, "pivot": { "rows": "vars.last" } }"#;

@@ -66,8 +66,8 @@ fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
-    let setup = Setup::default().with_faults();
-    let setup = setup.env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
+    let setup =
+        Setup::default().with_faults().env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
     let cluster = Cluster::start(3, setup).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();

@@ -11,8 +11,7 @@ use std::time::Duration;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_chaos_run_violates_no_invariant() -> Result<()> {
-    let seed = std::env::var("SOJOURN_SEED").ok();
-    let seed = seed.map_or(Ok(4), |seed| seed.parse())?;
+    let seed = std::env::var("SOJOURN_SEED").ok().map_or(Ok(4), |seed| seed.parse())?;
     let plan = Plan {
         seed,
         duration: Duration::from_secs(scaled(40) as u64),
@@ -37,9 +36,11 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
         strict: false,
         verbose: true,
     };
+
     let outcome = run(&plan).await?;
     let report = report::markdown(&plan, &outcome, "this work tree");
     ensure!(outcome.worst().is_none(), "{report}");
+
     // Guard against passing because nothing happened.
     let acknowledged =
         outcome.history.attempts.iter().filter(|a| a.answer.recorded().is_some()).count();

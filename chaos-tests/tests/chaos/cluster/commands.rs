@@ -39,44 +39,9 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let all: Vec<u64> = (0..3).map(|place| cluster.id(place)).collect();
     let before = cluster.view().await?;
-    for place in 0..3 {
-        for (wishes, says) in [
-            (vec![drain(9)], "there is no node 9; the cluster has nodes"),
-            (vec![remove(9)], "there is no node 9; the cluster has nodes"),
-            (all.iter().map(|id| drain(*id)).collect(), "no node would be left"),
-            (all.iter().map(|id| remove(*id)).collect(), "no node would be left"),
-            (vec![drain(all[0]), remove(all[0])], "two changes were requested for node"),
-            (vec![Wish::default()], "a requested change is empty"),
-        ] {
-            let (code, text) = wish(&cluster, place, wishes.clone()).await?;
-            ensure!(
-                code == Code::FailedPrecondition && text.contains(says),
-                "{wishes:?}: {code:?} {text}"
-            );
-        }
-        let unknown = ControlRequest {
-            id: "00000000".into(),
-            kind: ControlKind::Pause.into(),
-            ..Default::default()
-        };
-        let (code, text) = refused(cluster.service(place)?.control(unknown).await)?;
-        ensure!(
-            code == Code::FailedPrecondition && text.contains("there is no change 00000000"),
-            "{code:?} {text}"
-        );
-        let unknown = TransferRequest { shard: 0, to: 9, actor: "story".into() };
-        let (code, text) = refused(cluster.service(place)?.transfer(unknown).await)?;
-        ensure!(
-            code == Code::FailedPrecondition && text.contains('9'),
-            "a transfer to an unknown node: {code:?} {text}"
-        );
-        let nowhere = TransferRequest { shard: 4, to: all[0], actor: "story".into() };
-        let (code, text) = refused(cluster.service(place)?.transfer(nowhere).await)?;
-        ensure!(
-            code == Code::InvalidArgument && text.contains("expected 0 to 3"),
-            "{code:?} {text}"
-        );
-    }
+
+    every_node_refuses_invalid_requests(&cluster, &all).await?;
+
     // The CLI reports the same error.
     let command = cluster.commands().run(["cluster", "drain", "9"]).await?;
     let error = String::from_utf8_lossy(&command.stderr).into_owned();
@@ -101,6 +66,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
             answer.status
         );
     }
+
     let forced = ["cluster", "plan", "--remove", &node, "--force"];
     let answer = cluster.commands().run(forced).await?;
     ensure!(answer.status.success(), "{answer:?}");
@@ -119,12 +85,14 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
         code == Code::FailedPrecondition && text.contains(&node.to_string()),
         "a transfer to a stranger: {code:?} {text}"
     );
+
     let now = cluster.view().await?;
     ensure!(
         now.nodes.len() == before.nodes.len() + 1,
         "no node was drained or removed: {:?}",
         now.nodes
     );
+
     cluster.remove(place).await?;
     cluster.gone(place).await?;
     let status = cluster.whole(3).await?;
@@ -142,6 +110,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let transfer = TransferRequest { shard: first.shard, to, actor: "story".into() };
     let given = cluster.service(0)?.transfer(transfer).await?.into_inner();
     ensure!(given.owner == to, "asked for {to}: {given:?}");
+
     // A removed node cannot be drained.
     let (code, text) = wish(&cluster, 0, vec![drain(fourth)]).await?;
     ensure!(
@@ -149,7 +118,61 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
         "{code:?} {text}"
     );
 
-    // Nodes cannot be removed without a majority.
+    removal_needs_a_majority(&mut cluster, &all).await?;
+
+    cluster.again(1).await?;
+    cluster.again(2).await?;
+    cluster.whole(3).await?;
+    cluster.verify().await.map(drop)
+}
+
+async fn every_node_refuses_invalid_requests(cluster: &Cluster, all: &[u64]) -> Result<()> {
+    for place in 0..3 {
+        for (wishes, says) in [
+            (vec![drain(9)], "there is no node 9; the cluster has nodes"),
+            (vec![remove(9)], "there is no node 9; the cluster has nodes"),
+            (all.iter().map(|id| drain(*id)).collect(), "no node would be left"),
+            (all.iter().map(|id| remove(*id)).collect(), "no node would be left"),
+            (vec![drain(all[0]), remove(all[0])], "two changes were requested for node"),
+            (vec![Wish::default()], "a requested change is empty"),
+        ] {
+            let (code, text) = wish(cluster, place, wishes.clone()).await?;
+            ensure!(
+                code == Code::FailedPrecondition && text.contains(says),
+                "{wishes:?}: {code:?} {text}"
+            );
+        }
+
+        let unknown = ControlRequest {
+            id: "00000000".into(),
+            kind: ControlKind::Pause.into(),
+            ..Default::default()
+        };
+        let (code, text) = refused(cluster.service(place)?.control(unknown).await)?;
+        ensure!(
+            code == Code::FailedPrecondition && text.contains("there is no change 00000000"),
+            "{code:?} {text}"
+        );
+
+        let unknown = TransferRequest { shard: 0, to: 9, actor: "story".into() };
+        let (code, text) = refused(cluster.service(place)?.transfer(unknown).await)?;
+        ensure!(
+            code == Code::FailedPrecondition && text.contains('9'),
+            "a transfer to an unknown node: {code:?} {text}"
+        );
+
+        let nowhere = TransferRequest { shard: 4, to: all[0], actor: "story".into() };
+        let (code, text) = refused(cluster.service(place)?.transfer(nowhere).await)?;
+        ensure!(
+            code == Code::InvalidArgument && text.contains("expected 0 to 3"),
+            "{code:?} {text}"
+        );
+    }
+    Ok(())
+}
+
+/// Kills the second and third of `all`, and checks that they cannot be removed.
+async fn removal_needs_a_majority(cluster: &mut Cluster, all: &[u64]) -> Result<()> {
     cluster.kill(1)?;
     cluster.kill(2)?;
     let gone = vec![remove(all[1]), remove(all[2])];
@@ -164,6 +187,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     )
     .await?;
     ensure!(planned.code() == Code::FailedPrecondition, "{planned}");
+
     // Wait until the surviving node no longer owns the catalog. Until then, a change would have an
     // unknown outcome instead of being refused.
     sojourn_chaos_tests::wait::until(
@@ -183,10 +207,7 @@ async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
         code == Code::Unavailable && (text.contains("majority") || text.contains("no known owner")),
         "{code:?} {text}"
     );
-    cluster.again(1).await?;
-    cluster.again(2).await?;
-    cluster.whole(3).await?;
-    cluster.verify().await.map(drop)
+    Ok(())
 }
 
 /// Starts an execution, and returns its journey version and its shard.
@@ -205,6 +226,7 @@ async fn starts_with(client: &Client, name: &str) -> Result<(u32, u32)> {
 async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
+
     for version in 1..=3 {
         let place = version as usize - 1;
         let through = cluster.node(place).client()?;
@@ -217,6 +239,7 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
             );
         }
     }
+
     // Publish while a node is down. After its restart, that node must learn the new version before
     // it processes any signal.
     let away = cluster.busiest().await?;
@@ -232,6 +255,7 @@ async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
         async || Ok((cluster.owners().await? == owned).then_some(())),
     )
     .await?;
+
     let through = cluster.node(away).client()?;
     let mut decided = 0;
     for n in 0..16 {

@@ -126,6 +126,7 @@ impl Mailing {
             self.enrol().await?;
         }
         self.client.resume_sending(scope, "test").await?;
+
         let is_done = AtomicBool::new(false);
         let changing = async {
             change.await?;
@@ -141,6 +142,7 @@ impl Mailing {
             }
             anyhow::Ok(())
         };
+
         futures::future::try_join(Box::pin(changing), Box::pin(topping_up))
             .await
             .context(name.to_owned())?;

@@ -48,6 +48,7 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
     )
     .await?;
     reports(cluster.node(0), 0, &[]).await?;
+
     cluster.add().await?;
     cluster.add().await?;
     until("all are active", WHOLE, async || {
@@ -61,10 +62,12 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
     reports(cluster.node(0), 0, &[]).await?;
     // The cluster is healthy only once the catalog can also survive the loss of any node.
     ensure!(cluster.status(0).await?.catalog_voters.len() == 3);
+
     let all = sojourn_client::Client::connect(cluster.seeds()).await?;
     cluster.kill(1)?;
     let status = reports(cluster.node(0), 1, &["node_away", "under_replicated"]).await?;
     says(&status, "node 2 (oslo) cannot be reached")?;
+
     cluster.kill(2)?;
     reports(cluster.node(0), 2, &["no_owner", "no_catalog_owner", "node_away", "under_replicated"])
         .await?;
@@ -89,8 +92,10 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
         cluster.node_mut(place).set_env("SOJOURN_LIMITS__DISK_FREE_MIN", &i64::MAX.to_string());
         cluster.begin_again(place)
     };
+
     shorten(&mut cluster, 1).await?;
     reports(cluster.node(0), 1, &["disk_short"]).await?;
+
     // A node that is low on disk space must not keep a shard, whether it gets one by transfer or by
     // election.
     drop(client.cluster_transfer(0, cluster.id(1), "story").await);
@@ -98,6 +103,7 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     more(&loading, 48).await?;
     all_there_once(&client, "short", &loading.finish().await?).await?;
     cluster.owns_nothing(1).await?;
+
     shorten(&mut cluster, 2).await?;
     reports(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
     until("signals are refused", WHOLE, async || {
@@ -107,6 +113,7 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     })
     .await?;
     crate::cluster::ownership::probe(cluster.node(1), 503, "nearly full").await?;
+
     shorten(&mut cluster, 0).await?;
     // Reads still work, so a load balancer must be left with nodes to send them to.
     for place in 0..3 {

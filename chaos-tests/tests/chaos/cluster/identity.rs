@@ -96,6 +96,7 @@ async fn copies_of_running_nodes_and_inconsistent_copies_are_refused() -> Result
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
     let loading = load(client.clone(), "copies");
+
     let mut copies = Vec::new();
     for place in [2, 0, 1] {
         cluster.stop(place).await?;
@@ -103,6 +104,7 @@ async fn copies_of_running_nodes_and_inconsistent_copies_are_refused() -> Result
         cluster.again(place).await?;
         cluster.whole(3).await?;
     }
+
     for (place, copy) in &mut copies {
         copy.is_refused(&format!(
             "is already running at {}",
@@ -112,6 +114,7 @@ async fn copies_of_running_nodes_and_inconsistent_copies_are_refused() -> Result
     }
     more(&loading, 10).await?;
     all_there_once(&client, "copies", &loading.finish().await?).await?;
+
     for (place, copy) in &copies {
         cluster.kill(*place)?;
         copy_folder(&copy.data(), &cluster.node(*place).data())?;

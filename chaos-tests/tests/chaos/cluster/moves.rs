@@ -21,6 +21,7 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
     publish(&client, JOURNEY).await?;
     let loading = load(client.clone(), "given up");
     more(&loading, 30).await?;
+
     // Start the change before the cluster notices that a node it needs is paused.
     cluster.node(fourth).pause()?;
     let change = cluster.apply(vec![drain(cluster.id(1))]).await?;
@@ -36,14 +37,15 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
     })
     .await?;
     more(&loading, 30).await?;
+
     let cancel = ControlRequest {
         id: change.id.clone(),
         kind: ControlKind::Cancel.into(),
         actor: "story".into(),
         ..Default::default()
     };
-    let cancelled = cluster.service(0)?.control(cancel).await?.into_inner();
-    let cancelled = cancelled.change.context("a change")?;
+    let cancelled =
+        cluster.service(0)?.control(cancel).await?.into_inner().change.context("a change")?;
     ensure!(cancelled.state() == ChangeState::Cancelled, "{cancelled:?}");
     let listening = cluster.status(0).await?;
     ensure!(
@@ -51,6 +53,7 @@ async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
         "there are learners still: {:#?}",
         listening.shards
     );
+
     more(&loading, 30).await?;
     cluster.node(fourth).resume()?;
     cluster.whole(4).await?;

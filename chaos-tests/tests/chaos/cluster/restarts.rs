@@ -49,6 +49,7 @@ async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner(
     publish(&client, JOURNEY).await?;
     let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
     let loading = load(client.clone(), "kills");
+
     for round in 0..sojourn_chaos_tests::scale::scaled(2) {
         more(&loading, chance.random_range(10..60)).await?;
         let place = if round == 0 {
@@ -68,6 +69,7 @@ async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner(
         }
         cluster.whole(3).await?;
     }
+
     let books = loading.finish().await?;
     cluster.verify().await?;
     let audit = auditor.finish()?;
@@ -85,6 +87,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     publish(&client, JOURNEY).await?;
     let loading = load(client.clone(), "disk");
     more(&loading, 60).await?;
+
     let place = chance.random_range(0..cluster.places());
     let old = cluster.id(place);
     let addresses = cluster.node(place).addresses();
@@ -92,6 +95,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     cluster.lose_disk(place)?;
     cluster.begin_again(place)?;
     cluster.node_mut(place).listening().await?;
+
     let new = cluster.id(place);
     ensure!(new > 3, "node {old} lost its disk and came back as node {new}");
     ensure!(
@@ -99,6 +103,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
         "it is at the same addresses, and another node all the same"
     );
     more(&loading, 30).await?;
+
     // The wiped node must join under a new ID, and not be mistaken for the member that it used to
     // be.
     until("the new node is active", Duration::from_secs(60), async || {
@@ -116,14 +121,16 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
         Ok((state(new) == Some(NodeState::Active)).then_some(()))
     })
     .await?;
+
     let lost = until("the old node is missed", Duration::from_secs(60), async || {
         let status = cluster.view().await?;
-        let node = status.nodes.into_iter().find(|n| n.info.as_ref().is_some_and(|i| i.id == old));
-        let node = node.context("it is still a member")?;
+        let found = status.nodes.into_iter().find(|n| n.info.as_ref().is_some_and(|i| i.id == old));
+        let node = found.context("it is still a member")?;
         Ok((!node.reachable).then_some(node))
     })
     .await?;
     ensure!(!lost.why.is_empty(), "{lost:?}");
+
     let change = cluster.apply(vec![sojourn_chaos_tests::cluster::remove(old)]).await?;
     cluster.done(&change).await?;
     let status = cluster.whole(3).await?;
@@ -132,6 +139,7 @@ async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
         "{:#?}",
         status.shards
     );
+
     let books = loading.finish().await?;
     cluster.verify().await?;
     all_there_once(&client, "disk", &books).await

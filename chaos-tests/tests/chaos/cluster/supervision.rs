@@ -225,6 +225,7 @@ stages:
   - { stage: over, end: done }
 ";
     publish(&node.client, journey).await?;
+
     let cli = node.server.commands();
     for (name, points, failed) in
         [("ada", &["execution-notify"][..], 0), ("bob", &["execution-notify", "held-notify"], 1)]

@@ -82,6 +82,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
         r#"signal send app.joined --customer email={email} --attributes {{"plan":"gold"}}"#
     );
     run(server, &create).await?;
+
     let mail = "customers_email_marketing_consent/update";
     let sms = "customers_marketing_consent/update";
     let both = [Covers::Email, Covers::Phone];
@@ -97,6 +98,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
         vendors.send("shopify", &event, person).await?.with_status(200)?;
         covered(&client, &email, &phone).await
     };
+
     for (topic, state, year, expected) in [
         (mail, "unsubscribed", Some(2021), &both[..1]),
         (sms, "unsubscribed", Some(2021), &both[..]),
@@ -117,6 +119,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
             "{topic} {state} {year:?}: {found:?}, {is_out}"
         );
     }
+
     let complaint = json!({ "event": "spamreport", "email": email });
     vendors.send("sendgrid", &complaint, person).await?;
     let consent = json!({ "state": "subscribed", "consent_updated_at": "$NOW" });
@@ -308,8 +311,10 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &server.client()?;
     let join = async |email: String, id: String| {
-        let joined = Signal::new("crm.joined").source("test");
-        let joined = joined.customer("email", email).customer("crm_id", id);
+        let joined = Signal::new("crm.joined")
+            .source("test")
+            .customer("email", email)
+            .customer("crm_id", id);
         send(client, joined.attributes(&json!({ "plan": "free" }))?).await
     };
     join("zoe@example.org".into(), "7".into()).await?;

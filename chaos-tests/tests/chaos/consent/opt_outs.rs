@@ -85,6 +85,7 @@ impl Way {
         let email = person.email();
         let file = |text: String| outlets.file(&format!("{name}.csv"), &text);
         let import = "--customer id=id --type-const crm.listed --no-resume";
+
         let command = match self {
             Way::NoOptOut => return Ok(()),
             Way::Link => {
@@ -131,6 +132,7 @@ impl Way {
             Way::Unsubscribe => format!("customer unsubscribe id={name}"),
             Way::BlockPhone => format!("suppression add {} --reason manual", &person.phone()[1..]),
         };
+
         outlets.run(&command).await.map(drop)
     }
 }

@@ -70,6 +70,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     let place = shop.server.scratch().join("backups").display().to_string();
     publish(&shop.client, OFFER).await?;
     run(&shop.server, "identity put id visitor").await?;
+
     for who in ["signal", "attribute", "listed", "erased", "returned", "merged"] {
         shop.start("crm.synced", who).await?;
     }
@@ -79,8 +80,8 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     run(&shop.server, "suppression add removed@example.org").await?;
     let first = backup(&shop.server, &place).await?;
 
-    let resent = [(IN, "regretted"), (OUT, "persuaded"), (IN, "persuaded")];
-    let resent = resent.map(|(kind, who)| signal(kind, &customer(who), kind));
+    let choices = [(IN, "regretted"), (OUT, "persuaded"), (IN, "persuaded")];
+    let resent = choices.map(|(kind, who)| signal(kind, &customer(who), kind));
     for signal in resent.clone() {
         send(&shop.client, signal).await?;
     }
@@ -102,6 +103,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
         run(&shop.server, line).await?;
     }
     logged(&shop.server).await?;
+
     run(&shop.server, "customer erase id=erased --reason test").await?;
     until("the erasure is beside the backup", WHOLE, async || {
         let receipts = std::fs::read_dir(Path::new(&place).join("erasures"));
@@ -109,6 +111,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
         Ok(names.find(|name| !name.to_string_lossy().contains('#')))
     })
     .await?;
+
     shop.tell(OUT, "last", json!({})).await?;
     shop.server.stop().await?;
     for file in log_files(&place)? {
@@ -122,11 +125,13 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     for text in said {
         says(&text, "opt-outs and suppressions are complete up to")?;
     }
+
     // Rebuild the state from history, which must also contain the restored consent.
     drill.server.kill()?;
     std::fs::remove_dir_all(drill.server.data().join("checkpoints"))?;
     drill.server.again().await?;
     drill.client = drill.server.client()?;
+
     for (who, is_shown) in [("stranger@example.org", true), ("erased@example.org", false)] {
         let found = run(&drill.server, &format!("suppression list {who}")).await?;
         ensure!(found.contains(who) == is_shown, "{found}");
@@ -134,6 +139,7 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
     let list = run(&drill.server, "suppression list").await?;
     ensure!(list.contains("listed@") && !list.contains("erased@"), "{list}");
     drill.server.commands().ends(1, &["customer", "show", "id=erased"]).await?;
+
     for signal in resent {
         send(&drill.client, signal).await?;
     }

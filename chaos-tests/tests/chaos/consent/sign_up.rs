@@ -41,8 +41,10 @@ async fn sign_up(shop: &Shop, url: &str, address: &str) -> Result<String> {
     eventually("the email", || !shop.subjects(address).is_empty()).await?;
     let mail = shop.relay.got().into_iter().find(|mail| mail.to == address).context("no email")?;
     let text = mail.part("text/plain");
-    let link = text.split(['(', ')']).find(|part| part.ends_with("/subscribe/newsletter"));
-    let link = link.context(text.clone())?;
+    let link = text
+        .split(['(', ')'])
+        .find(|part| part.ends_with("/subscribe/newsletter"))
+        .context(text.clone())?;
     says(&mail.part("text/html"), link)?;
     Ok(link.to_owned())
 }

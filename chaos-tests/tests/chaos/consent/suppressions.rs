@@ -66,6 +66,7 @@ async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_addres
         .strip_prefix("http://localhost")
         .context("a link")?
         .to_owned();
+
     for _ in 0..2 {
         let url = format!("http://{}{path}", shop.server.http_address());
         ensure!(http::post(&url, &[], "List-Unsubscribe=One-Click").await?.status == 200);
@@ -75,10 +76,12 @@ async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_addres
         ensure!(!shop.offer("order1", "ann@example.org").await?);
         ensure!(!shop.offer("order2", "Ann Lee <ANN@example.org>").await?);
         says(&shop.timeline("order2", "offer").await?, "on the suppression list (unsubscribed)")?;
+
         shop.run(&["customer", "subscribe", "id=order1"]).await?;
         ensure!(shop.offer("order1", "ann@example.org").await?);
         ensure!(shop.offer("order2", "ann@example.org").await?);
     }
+
     shop.run(&["customer", "unsubscribe", "id=order2"]).await?;
     ensure!(!shop.offer("order3", "ann@example.org").await?);
     shop.tell("email.subscribed", "order3", json!({})).await?;

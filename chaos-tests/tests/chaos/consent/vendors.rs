@@ -126,6 +126,7 @@ impl Vendors {
             .replace("\"$ID\"", &id.to_string())
             .replace("$NOW", &time.to_string());
         let mut event: Value = serde_json::from_str(&filled)?;
+
         let url = &self.urls[preset];
         let seconds = time.as_second();
         let millis = time.as_millisecond();
@@ -199,6 +200,7 @@ impl Vendors {
             }
             other => bail!("unknown preset {other}"),
         };
+
         let headers: Vec<_> = headers.iter().map(|(k, v)| (*k, v.as_str())).collect();
         request("POST", url, &headers, body.as_bytes()).await
     }

@@ -30,6 +30,7 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
         let placed = signal("shop.order.placed", &who, order).data(&json!({ "order": order }))?;
         send(&client, placed).await?;
     }
+
     // The signal is for one order, and its attribute does not affect the others, so the receipt has
     // one part.
     let plain = signal("shop.order.seen", &who, "seen")
@@ -37,12 +38,14 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
         .attributes(&json!({ "mood": "good" }))?;
     let receipt = send(&client, plain).await?;
     ensure!(receipt.parts.len() == 1, "{receipt:?}");
+
     // This signal is also for one order, but its `due` attribute affects all three executions.
     let due = signal("shop.order.seen", &who, "due")
         .data(&json!({ "order": "o-2" }))?
         .attributes(&json!({ "due": "2999-01-01T00:00:00Z" }))?;
     let receipt = send(&client, due).await?;
     ensure!(receipt.parts.len() == 3, "{receipt:?}");
+
     let checked = || -> Result<_> {
         Ok(signal("shop.order.seen", &who, "checked")
             .data(&json!({ "order": "o-2" }))?
@@ -54,6 +57,7 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
             && receipt.parts.iter().all(|p| matches!(p.fate, Some(Fate::Moved { .. }))),
         "{receipt:?}"
     );
+
     server.crash().await?;
     let again = send(&client, checked()?).await?;
     ensure!(

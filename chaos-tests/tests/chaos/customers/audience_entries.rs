@@ -89,8 +89,7 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     // Gives a customer an anniversary this many minutes after the start. Going back four years also
     // works on 29 February.
     let set = async |who: &str, id: &str, minutes: i64| {
-        let due = jiff::Timestamp::from_microsecond(at(minutes))?;
-        let due = due.to_zoned(jiff::tz::TimeZone::UTC);
+        let due = jiff::Timestamp::from_microsecond(at(minutes))?.to_zoned(jiff::tz::TimeZone::UTC);
         let since = due.checked_sub(jiff::Span::new().years(4))?.timestamp();
         let update = signal("crm.updated", &customer(who), id);
         send(&client, update.attributes(&json!({ "since": since.to_string() }))?).await
@@ -126,8 +125,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let warnings = async || anyhow::Ok(client.validate(ANNIVERSARY).await?.problems);
     ensure!(warnings().await?.iter().all(|w| w.path != "entry[0].date"));
     for (who, code) in [("new", 1), ("live", 0)] {
-        let update = signal("crm.imported", &customer(who), "ambiguous");
-        let update = update.attributes(&json!({ "since": "05/06/1990" }))?;
+        let update = signal("crm.imported", &customer(who), "ambiguous")
+            .attributes(&json!({ "since": "05/06/1990" }))?;
         send(&client, update).await?;
         let why = format!("execution why --journey anniversary --customer id={who}");
         says(

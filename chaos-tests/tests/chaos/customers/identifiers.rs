@@ -67,6 +67,7 @@ async fn causes(
         newest_first,
         ..Default::default()
     };
+
     let mut found = Vec::new();
     loop {
         let page = service.timeline(request.clone()).await?.into_inner();
@@ -241,6 +242,7 @@ async fn a_backfill_links_what_earlier_signals_carried() -> Result<()> {
 async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
     let (server, client, cli) = start().await?;
     run(&cli, 0, PUT).await?;
+
     let mut pending = Vec::new();
     let mut rows = "id,time,type,crm_id,email,phone,visitor\n".to_owned();
     for n in 0..20 {
@@ -267,6 +269,7 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
     for sent in pending {
         ensure!(matches!(sent.await?, Outcome::Done(_)));
     }
+
     let file = server.scratch().join("rows.csv");
     std::fs::write(&file, rows)?;
     run(&cli, 0, &format!("signal import {} {MAPPING} --yes", file.display())).await?;

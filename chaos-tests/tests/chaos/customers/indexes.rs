@@ -87,7 +87,8 @@ async fn count_customers(client: &Client, search: &str) -> Result<u64> {
             ..Default::default()
         };
         let page = client.customer_page(request).await?;
-        (count, page_token) = (count + page.count, page.next_page_token);
+        count += page.count;
+        page_token = page.next_page_token;
         if page_token.is_empty() {
             return Ok(count);
         }

@@ -180,8 +180,8 @@ async fn an_unlinked_identifier_keeps_its_opt_out_and_never_reuses_an_id() -> Re
 
     let both = tell(&client, "crm.changed", "3", "crm=7 email=a@example.com").await?;
     says(&both.notes.join("\n"), "was unlinked")?;
-    let own = tell(&client, "shop.cart.opened", "4", "visitor=v").await?;
-    let own = own.parts[0].execution.clone();
+    let reopened = tell(&client, "shop.cart.opened", "4", "visitor=v").await?;
+    let own = reopened.parts[0].execution.clone();
     ensure!(own != cart);
     client.merge(&address, &who("crm=7"), &Command::new("ann", "a mistake")).await?;
     ensure!(execution(&client, &who("visitor=v"), "cart").await?.id == cart);
@@ -194,6 +194,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, CART).await?;
     link_identifiers(&server.client()?).await?;
+
     let identifier =
         |name: &str| wire::Identifier { name: name.into(), value: "ada@example.com".into() };
     let signals = (0..150).map(|number| {
@@ -210,6 +211,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
             ..Default::default()
         }
     });
+
     let mut request = tonic::Request::new(wire::SendBatchRequest {
         signals: signals.collect(),
         ..Default::default()
@@ -223,6 +225,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
         };
         decided.push((receipt.at, receipt.customer.context("a customer")?.name));
     }
+
     ensure!(decided.is_sorted_by_key(|(at, _)| *at), "{decided:?}");
     let keys = [19, 20, 89, 90, 149].map(|number| decided[number].1.as_str());
     ensure!(keys == ["visitor", "email", "email", "crm", "crm"], "{keys:?}");
@@ -234,12 +237,12 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
 async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
     let setup = Setup { shards: 1, ..Setup::default() };
     // Retention sees only customers whose eviction a checkpoint has written to disk.
-    let setup = setup.many_checkpoints();
-    let setup = setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
+    let setup = setup.many_checkpoints().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
     let server = Server::start(setup.env("SOJOURN_RETENTION__ENDED", "3s")).await?;
     let client = server.client()?;
     publish(&client, CART).await?;
     link_identifiers(&client).await?;
+
     let signals = async |identifier: &str| {
         let timeline = client.timeline(ExecutionRef::Customer(who(identifier)), Read::default());
         let entries: Vec<_> = timeline.try_collect().await?;
@@ -250,8 +253,10 @@ async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
         let is_empty = async || Ok((signals(identifier).await? == 0).then_some(()));
         until("the history expires", WITHIN, is_empty).await
     };
+
     tell(&client, "shop.cart.opened", "1", "visitor=stays").await?;
     tell(&client, "web.login", "2", "visitor=stays crm=1").await?;
+
     // These customers become idle after `visitor=stays`. Once their history has expired, retention
     // has had the chance to delete that visitor's too, which it must not do.
     for other in ["visitor=a", "visitor=b"] {
@@ -260,6 +265,7 @@ async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
         expired(other).await?;
     }
     ensure!(signals("crm=1").await? == 2);
+
     tell(&client, "shop.order.paid", "3", "crm=1").await?;
     expired("crm=1").await
 }

@@ -140,11 +140,13 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     let client = cluster.client()?;
     publish(&client, VISIT).await?;
     link_identifiers(&client).await?;
+
     let receipts = Arc::new(Mutex::new(Receipts::new()));
     let load = futures::stream::iter(0..pairs)
         .map(|pair| run_pair(&client, pair, &receipts))
         .buffer_unordered(AT_ONCE)
         .try_collect::<()>();
+
     let place = cluster.node(0).scratch().join("backups").display().to_string();
     let faults = async {
         let reached = async |fifths: usize| {
@@ -155,10 +157,12 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         reached(1).await?;
         let victim = cluster.busiest().await?;
         cluster.kill(victim)?;
+
         reached(2).await?;
         let before = receipts.lock().clone();
         let made = cluster.commands().json(&["backup", "now", "--to", &place]).await?;
         cluster.again(victim).await?;
+
         reached(4).await?;
         cluster.whole(3).await?;
         let victim = (victim + 1) % 3;
@@ -166,8 +170,10 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         cluster.again(victim).await?;
         anyhow::Ok((before, made))
     };
+
     let ((), (before, made)) = tokio::try_join!(load, faults)?;
     cluster.whole(3).await?;
+
     let all = receipts.lock().clone();
     ensure!(check(&client, &all).await? == 2 * pairs);
     let report = cluster.commands().json(&["journey", "report", "visit"]).await?;
@@ -179,6 +185,7 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
         .collect();
     ensure!(here == [0, pairs as u64, 0], "{report}");
     cluster.verify().await?;
+
     logged(cluster.node(0)).await?;
     for node in cluster.running() {
         cluster.kill(node)?;
@@ -193,9 +200,11 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     plain.client()?.cluster_begin_restored("test").await?;
     check(&plain.client()?, &before).await?;
     drop(plain);
+
     let client = new.client()?;
     client.cluster_begin_restored("test").await?;
     check(&client, &before).await?;
+
     // Senders repeat everything, and the restored cluster ends up like the original.
     let receipts = Mutex::new(Receipts::new());
     let again = futures::stream::iter(0..pairs).map(|pair| run_pair(&client, pair, &receipts));

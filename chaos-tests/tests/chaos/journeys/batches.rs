@@ -239,6 +239,7 @@ async fn all_failed_actions_are_retried_or_skipped() -> Result<()> {
     };
     client.put_endpoint(endpoint, "test").await?;
     publish(&client, ORDER).await?;
+
     let ids = enter(&client, 0..3).await?;
     let until_failed = async |failed: usize| {
         for id in &ids {
@@ -251,6 +252,7 @@ async fn all_failed_actions_are_retried_or_skipped() -> Result<()> {
         anyhow::Ok(())
     };
     until_failed(2).await?;
+
     send(&client, signal("shop.paid", "paid", "visitor=v1")).await?;
     shop.answer_always(200);
     ensure!(run(&cli, "skip --customer visitor=v0").await? == json!([1, 1, 0, 0]));
@@ -342,17 +344,20 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
         }
         anyhow::Ok(())
     };
+
     // Merges move executions to other shards, both while the batch selects them and while it
     // changes them.
     let (number, ()) = tokio::try_join!(remind_all(&client, 1), log_in(0..size / 6))?;
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     log_in(size / 6..size / 2).await?;
     client.resume_batch(number, size as u32 / 4, "ann").await?;
+
     let busiest = cluster.busiest().await?;
     cluster.kill(busiest)?;
     let batch = until_batch(&client, number, has_ended).await?;
     ensure!(done(&batch) == size as u64, "{batch:?}");
     check_reminded(&client, number, &ids).await?;
+
     cluster.again(busiest).await?;
     cluster.whole(3).await?;
     cluster.verify().await.map(drop)

@@ -60,11 +60,17 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
     let there = latest(&bare, "hand");
 
     let late = Command { expected_visit: Some(7), ..command("late") };
-    let error = client.override_(&there, "two", false, &late).await;
-    let error = error.err().context("visit 7 is not there")?;
+    let error = client
+        .override_(&there, "two", false, &late)
+        .await
+        .err()
+        .context("visit 7 is not there")?;
     ensure!(error.code() == Code::Conflict && error.message().contains("visit 1"), "{error:?}");
-    let error = client.override_(&there, "tow", false, &command("wrong")).await;
-    let error = error.err().context("there is no stage tow")?;
+    let error = client
+        .override_(&there, "tow", false, &command("wrong"))
+        .await
+        .err()
+        .context("there is no stage tow")?;
     ensure!(error.message().contains("did you mean `two`?"), "{error}");
     ensure!(execution(&client, &bare, "hand").await?.visit == 1, "nothing was half done");
 

@@ -133,18 +133,24 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
             journey: "projects".to_owned(),
             instance: Some(project.to_owned()),
         };
-        let found = client.get(&run, Read::default()).await?.execution;
-        let found = found.context("the answer has no execution")?;
+        let found = client
+            .get(&run, Read::default())
+            .await?
+            .execution
+            .context("the answer has no execution")?;
         ensure!(found.waiting == 0 && found.timers.len() == 1, "{found:?}");
         anyhow::Ok(found.timers[0].due)
     };
+
     emit("app.created", "used", "user").await?;
     emit("app.created", "unused", "user").await?;
     let before = (due("used").await?, due("unused").await?);
+
     client.deactivate("projects", Deactivation::Drop, "story").await?;
     says(&emit("app.edited", "used", "user").await?, "drops signals")?;
     says(&emit("app.edited", "unused", "bot").await?, "drops signals")?;
     client.activate("projects", "story").await?;
+
     ensure!(due("used").await? > before.0, "the edit did not count");
     ensure!(due("unused").await? == before.1, "another edit counted");
     Ok(())
@@ -203,8 +209,12 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     // A version cannot be deleted while it is live or has active executions.
     publish(&client, &JOURNEY.replace("1h", "2h")).await?;
     for (version, says) in [(1, "1 active"), (2, "is live"), (3, "no version 3")] {
-        let refused = client.delete_journey("steps", Some(version), "story").await;
-        let refused = refused.err().map(|e| e.to_string()).unwrap_or_default();
+        let refused = client
+            .delete_journey("steps", Some(version), "story")
+            .await
+            .err()
+            .map(|e| e.to_string())
+            .unwrap_or_default();
         ensure!(refused.contains(says), "version {version}: {refused}");
     }
     send(&client, signal("a.up", &customer("new"), "up")).await?;
@@ -233,6 +243,7 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
             // always refused.
             send(&client, signal("a.start", &who, "start")).await?;
         }
+
         let enters = async {
             tokio::time::sleep(Duration::from_millis(round % 12)).await;
             send(&client, signal("a.start", &who, "start")).await
@@ -240,6 +251,7 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
         let (deleted, entered) =
             tokio::join!(client.delete_journey("steps", None, "story"), enters);
         entered?;
+
         if deleted.is_err() {
             refused += 1;
             let journeys = client.journeys().await?;
@@ -250,6 +262,7 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
             send(&client, signal(kind, &who, kind)).await?;
         }
     }
+
     ensure!(refused > 0, "no deletion was refused");
     Ok(())
 }
@@ -316,12 +329,14 @@ stages:
     let (mut server, client) = begun(&[]).await?;
     let ann = customer("ann");
     publish(&client, CARTS).await?;
+
     client.pause_journey("carts", "test").await?;
     send(&client, signal("cart.opened", &ann, "first")).await?;
     server.faults()?.skip(Duration::from_hours(5))?;
     server.crash().await?;
     send(&client, signal("order.placed", &ann, "order")).await?;
     send(&client, signal("cart.opened", &ann, "second")).await?;
+
     client.activate("carts", "test").await?;
     let until_counts = async |expected: (u64, u64)| {
         until("the runs get there", Duration::from_secs(40), async || {
@@ -332,6 +347,7 @@ stages:
         .await
     };
     until_counts((2, 2)).await?;
+
     server.crash().await?;
     server.faults()?.skip(Duration::from_hours(1))?;
     until_counts((2, 1)).await?;
@@ -355,11 +371,13 @@ stages:
     for who in ["buyer", "idler"] {
         shop.start("cart.opened", who).await?;
     }
+
     shop.client.pause_journey("cart", "test").await?;
     shop.server.faults()?.skip(Duration::from_hours(2))?;
     eventually("the timers are due", || shop.relay.got().len() == 2).await?;
     shop.start("order.placed", "buyer").await?;
     shop.client.activate("cart", "test").await?;
+
     for (who, stage, emails) in [("buyer", "paid", 1), ("idler", "reminded", 2)] {
         until_execution(&shop.client, &customer(who), "cart", "has ended", |e| {
             e.stage == stage && e.owed.is_empty()

@@ -28,6 +28,7 @@ fn cases() -> Vec<(String, u32, &'static str)> {
             format!("l{n}: &l{n} [{refs}]\n")
         })
         .collect();
+
     vec![
         (String::new(), 0, "expected"),
         ("journey: [".into(), 1, "cannot be read"),
@@ -105,6 +106,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
     ensure!(begun.elapsed() < Duration::from_secs(15), "it took {:?}", begun.elapsed());
     ensure!(error.code() == Code::Invalid, "{error:?}");
     ensure!(error.to_string().len() < 10_000, "an answer too long to read");
+
     let mut there = false;
     for violation in error.violations() {
         // The field has the form `text:LINE:COLUMN: path`. The last violation may instead say how
@@ -120,6 +122,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
         there |= (line == 0 || found == line) && violation.description.contains(says);
     }
     ensure!(there, "nothing says {says:?} at line {line}: {error}");
+
     let checked = client.validate(text).await?;
     let there = checked
         .problems

@@ -30,10 +30,12 @@ async fn the_incident_of_an_ended_execution_is_cleared_for_good() -> Result<()> 
         send(&client, signal("l.start", &who, &format!("s{round}"))).await?;
         send(&client, signal("l.leave", &who, &format!("e{round}"))).await?;
     }
+
     let latest = execution(&client, &who, "lost").await?;
     ensure!(latest.run == 2 && latest.incident.is_some(), "{latest:?}");
     let first = ExecutionRef::Id(latest.id.trim_end_matches('2').to_owned() + "1");
     let latest = ExecutionRef::Id(latest.id);
+
     for one in [&latest, &first] {
         let command = Command::new("ann", "informed them by phone");
         let cleared = client.clear_incident(one, &command).await?;
@@ -44,6 +46,7 @@ async fn the_incident_of_an_ended_execution_is_cleared_for_good() -> Result<()> 
         let refused = again.err().map(|e| e.code());
         ensure!(refused == Some(Code::Conflict), "{refused:?}");
     }
+
     server.kill()?;
     server.again().await?;
     let left = server.run(["execution", "list", "--incident", "--json"]).await?;

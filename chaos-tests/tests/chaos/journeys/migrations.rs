@@ -163,6 +163,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
         .env("SOJOURN_EMAIL__FROM", "trials@example.org");
     let server = Server::start(setup).await?;
     let client = server.client()?;
+
     let welcome = r#"    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Welcome, text: Hi, only_in_stage: true } }]"#;
     let first = FIRST.replace("waiting\n", &format!("waiting\n{welcome}\n"));
     publish(&client, &first).await?;
@@ -171,17 +172,20 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
     let ann = customer("ann");
     let was_tried = |e: &Execution| e.owed.iter().any(|owed| owed.next.is_some());
     let waiting = until_execution(&client, &ann, "trial", "is retried", was_tried).await?;
+
     publish(&client, SECOND).await?;
     let reference = latest(&ann, "trial");
     let command = Command::new("ann", "fix");
     client.migrate(&reference, &first_to_second(), &command).await?;
     let again = client.migrate(&reference, &first_to_second(), &command).await?;
     ensure!(again.duplicate, "{again:?}");
+
     relay.accept_all();
     let retry = format!("execution retry {} {} --reason now", waiting.id, waiting.owed[0].number);
     // Ignore the exit code, because the automatic retry may already have sent the email.
     server.commands().run(words(&retry)).await?;
     until_execution(&client, &ann, "trial", "is settled", |e| e.owed.is_empty()).await?;
+
     let subjects: Vec<String> = relay.got().iter().map(|m| m.header("Subject")).collect();
     ensure!(subjects == ["Welcome"], "{subjects:?}");
     ensure!(client.report("trial", Some(1)).await?.messages[0].sent == 1);

@@ -17,6 +17,7 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
     let client = server.client()?;
     let text = std::fs::read_to_string(binary::workspace().join("examples/loan/journey.yaml"))?;
     publish(&client, &text).await?;
+
     let who = Identifier::new("application_id", "1");
     let path = ["A_SUBMITTED", "A_PARTLYSUBMITTED", "A_PREACCEPTED", "A_ACCEPTED", "O_SENT"];
     let mut occurred = "2011-10-01T10:00:00Z".parse::<jiff::Timestamp>()?;
@@ -26,8 +27,10 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
         occurred += jiff::SignedDuration::from_hours(1);
     }
     server.crash().await?;
+
     let why = client.why(&latest(&who, "loan"), Read::default()).await?;
     ensure!(why.execution.as_ref().is_some_and(|e| e.stage == "offer_sent"), "{why:?}");
+
     let ways: Vec<(String, Vec<String>)> =
         why.ways.iter().map(|w| (w.to.clone(), w.waits_for.clone())).collect();
     let table: Vec<(String, Vec<String>)> = Expected::ways_out("offer_sent")
@@ -42,12 +45,14 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
             way.text
         );
     }
+
     ensure!(why.summary.contains("4 ways out"), "{}", why.summary);
     ensure!(
         why.summary.contains("since 2011-10-01T14:00:00Z (decided 20"),
         "since when, as the signals say, and when that came here: {}",
         why.summary
     );
+
     // The CLI gives the same explanation.
     let shown = server
         .run(["execution", "why", "--customer", "application_id=1", "--journey", "loan"])

@@ -168,8 +168,8 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     let html = mails[0].part("text/html");
     let click = &html[html.find("/mail/c/").context("a tracked link")?..];
     http::ask(site, click.split('"').next().unwrap_or_default()).await?;
-    let link = mails[1].header("List-Unsubscribe");
-    let link = link.trim_matches(['<', '>']).replace("localhost", &site.to_string());
+    let header = mails[1].header("List-Unsubscribe");
+    let link = header.trim_matches(['<', '>']).replace("localhost", &site.to_string());
     for _ in 0..2 {
         ensure!(http::post(&link, &[], "List-Unsubscribe=One-Click").await?.status == 200);
     }

@@ -88,8 +88,7 @@ fn parts(mail: &Mail) -> [String; 2] {
     let header = mail.header("List-Unsubscribe");
     let link = header.trim().trim_matches(['<', '>']);
     ["text/plain", "text/html"].map(|media| {
-        let part = mail.part(media);
-        let part = part.replace(link, &format!("{PUBLIC_URL}/mail/preview"));
+        let part = mail.part(media).replace(link, &format!("{PUBLIC_URL}/mail/preview"));
         part.trim_end().to_owned()
     })
 }
@@ -146,8 +145,7 @@ async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
         journey: "order".into(),
         ..Default::default()
     };
-    let preview = client.preview_template(request.clone()).await?;
-    let preview = preview.email.unwrap_or_default();
+    let preview = client.preview_template(request.clone()).await?.email.unwrap_or_default();
     for _ in 0..3 {
         client.send_test_email(request.clone(), "me@example.org").await?;
     }
@@ -213,8 +211,8 @@ async fn visit(
     agent: &str,
 ) -> Result<String> {
     let html = mail.part("text/html");
-    let path = &html[html.find(&format!("/mail/{kind}/")).context("no link")?..];
-    let path = path.split('"').next().unwrap_or_default();
+    let from_link = &html[html.find(&format!("/mail/{kind}/")).context("no link")?..];
+    let path = from_link.split('"').next().unwrap_or_default();
     let request = format!(
         "{method} {path} HTTP/1.1\r\nhost: localhost\r\nuser-agent: {agent}\r\nconnection: close\r\n\r\n"
     );
@@ -231,6 +229,7 @@ async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
     order(&client, "ann", "a").await?;
     order(&client, "ann", "b").await?;
     let mail = relay.got().remove(0);
+
     let stages = async || -> Result<Vec<String>> {
         let mut stages = Vec::new();
         for instance in ["a", "b"] {
@@ -244,6 +243,7 @@ async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
         }
         Ok(stages)
     };
+
     // The server responds only after applying the tracking signal, so no polling is needed.
     for (method, kind, agent, stage) in [
         ("HEAD", "o", "Mail", "mailed"),
@@ -271,6 +271,7 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     let moved = ORDER.replace("enter: [{ email", "enter: [{ log: placed }, { email");
     publish(&client, &moved).await?;
     order(&client, "di", "a").await?;
+
     let mails = relay.got();
     for (mail, kind, agent) in [
         (0, "o", "Phone"),
@@ -282,6 +283,7 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     ] {
         visit(&server, &mails[mail], "GET", kind, agent).await?;
     }
+
     let counts =
         async |version| -> Result<_> {
             let rows =
@@ -294,6 +296,7 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     let first = counts(Some(1)).await?;
     ensure!(all == ["stage/placed/enter/1 thanks 4 3 2"], "{all:?}");
     ensure!(first == ["stage/placed/enter/0 thanks 3 2 2"], "{first:?}");
+
     let text = server.commands().ends(0, &["journey", "report", "order"]).await?;
     says(&text, "email thanks  placed/enter/1     4       3        2        0       0")?;
     source::agrees_with_the_counts(&server, &relay, &client).await
@@ -374,8 +377,8 @@ async fn collects_mail(nodes: &str) -> Result<()> {
     for n in 0..8 {
         order(&client, &format!("c{n}"), "a").await?;
     }
-    let listed = cli.json(&["inbox", "list"]).await?;
-    let listed = listed.as_array().context("not a list")?;
+    let output = cli.json(&["inbox", "list"]).await?;
+    let listed = output.as_array().context("not a list")?;
     ensure!(listed.len() == 8 && listed[0]["customer"] == "id=c7", "{listed:?}");
     for summary in listed {
         let id = summary["id"].as_str().unwrap_or_default();

@@ -277,6 +277,7 @@ async fn lint_finds_marketing_email_without_an_unsubscribe_link() -> Result<()> 
     ] {
         shop.client.put_template(name, text, None, "test").await?;
     }
+
     let no_url = Some("only open an email to the sender");
     for (keys, expected) in [
         ("template: framed", no_url),

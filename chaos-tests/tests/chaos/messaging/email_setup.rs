@@ -68,6 +68,7 @@ async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
         user: user.to_owned(),
         ..Default::default()
     };
+
     let first = settings(shop.relay.url(), "shop");
     ensure!(client.put_email_setup(first.clone(), "violet", "test").await.is_err());
     says(&run(&cli, 0, "secret create-key").await?, "backups omit it")?;
@@ -75,6 +76,7 @@ async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
     client.put_email_setup(first.clone(), "violet", "test").await?;
     run(&cli, 0, "secret create-key").await?;
     ensure!(client.put_email_setup(first, "", "test").await?.has_password);
+
     for changed in [
         settings(other.url(), "shop"),
         settings(format!("{}?tls=none", shop.relay.url()), "shop"),
@@ -83,6 +85,7 @@ async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
         let refused = client.put_email_setup(changed, "", "test").await.err();
         says(&refused.context("the password was kept")?.to_string(), "enter the password")?;
     }
+
     says(&run(&cli, 1, "secret remove email_relay_password --cluster").await?, "used by relay")?;
     run(&cli, 0, "relay set --user=").await?;
     ensure!(!client.email_setup().await?.has_password);

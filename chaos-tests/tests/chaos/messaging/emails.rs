@@ -136,6 +136,7 @@ async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Re
     client.put_endpoint(crm, "story").await?;
     publish(&client, BOSS).await?;
     publish(&client, ORDER).await?;
+
     for n in 0..20 {
         let who = customer(&format!("c{n}"));
         send(&client, signal("shop.paid", &who, "paid")).await?;
@@ -146,6 +147,7 @@ async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Re
         let who = customer(&name);
         until_execution(&client, &who, "order", "goes on", |e| e.stage == "thanked").await?;
     }
+
     let got = hook.got();
     ensure!(got.len() == 20, "{} updates", got.len());
     let one = got.iter().find(|g| g.body["id"] == "c7").map(|g| &g.body);
@@ -154,9 +156,11 @@ async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Re
         "record": "contact", "id": "c7", "fields": { "orders": 1 },
     });
     ensure!(one == Some(&expected), "{one:?}");
+
     // Each execution's `signal` action reached the other customer.
     let boss = client.customer(&customer("boss"), Read::default()).await?;
     ensure!(boss.runs.len() == 20, "{:?}", boss.runs);
+
     let relay = MailRelay::listen(port).await?;
     let all = || async { Ok((relay.got().len() >= 20).then_some(())) };
     sojourn_chaos_tests::wait::until("all mail arrives", Duration::from_secs(60), all).await?;
@@ -208,10 +212,12 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     client.put_template("ask", ask, None, "story").await?;
     publish(&client, READER).await?;
     publish(&client, BILL).await?;
+
     let known = serde_json::json!({ "email": "ann@example.org" });
     send(&client, signed_up("ann", &known)?).await?;
     let ann = customer("ann");
     until_execution(&client, &ann, "reader", "has its e-mail", |e| e.owed.is_empty()).await?;
+
     let mail = relay.got().remove(0);
     let html = mail.part("text/html");
     let link = |kind: &str| -> Result<String> {
@@ -223,12 +229,14 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     let header = mail.header("List-Unsubscribe");
     ensure!(header.trim_matches(['<', '>']).ends_with(&link("u")?), "{header}");
     ensure!(mail.header("List-Unsubscribe-Post") == "List-Unsubscribe=One-Click");
+
     for _ in 0..2 {
         ensure!(server.http(&link("o")?).await?.0 == 200);
     }
     until_execution(&client, &ann, "reader", "has opened it", |e| e.stage == "opened").await?;
     ensure!(server.http(&link("c")?).await?.0 == 302);
     until_execution(&client, &ann, "reader", "has followed it", |e| e.stage == "followed").await?;
+
     let forged = link("c")?.replacen("/c/", "/u/", 1);
     ensure!(server.http(&forged).await?.0 == 404, "a link is another");
 
@@ -242,6 +250,7 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
         Ok(relay.got()[before..].iter().map(|m| m.header("Subject")).collect())
     };
     ensure!(bill("b1").await? == ["News", "Bill"]);
+
     let url = format!("http://{}{}", server.http_address(), link("u")?);
     let form = ("content-type", "application/x-www-form-urlencoded");
     let answer = http::post(&url, &[form], "List-Unsubscribe=One-Click").await?;

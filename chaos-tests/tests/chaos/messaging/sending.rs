@@ -44,6 +44,7 @@ pub fn quiet_now(channels: &str) -> Result<String> {
 async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
     publish(&shop.client, CART).await?;
+
     shop.relay.stall(Some(Step::Recipient));
     // The first email passes its initial check and stalls at the relay. The others queue behind it.
     shop.start("shop.left", "first").await?;
@@ -51,12 +52,14 @@ async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -
     for who in ["pays", "stopped", "quits", "browses", "waits"] {
         shop.start("shop.left", who).await?;
     }
+
     shop.start("shop.paid", "first").await?;
     shop.start("shop.paid", "pays").await?;
     shop.start("shop.browsed", "browses").await?;
     shop.tell("crm.changed", "quits", json!({ "unsubscribed": true })).await?;
     let stop = Command::new("ann", "test");
     shop.client.stop(&latest(&customer("stopped"), "cart"), None, &stop).await?;
+
     shop.relay.stall(None);
     for (who, subjects, reason) in [
         ("first", &["Goodbye", "Terms"][..], "withdrawn: the customer has exited"),
@@ -268,8 +271,10 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
     let shop = Shop::open(setup).await?;
+
     let undeclared = shop.client.validate(&COMPLAINT.replace(", internal: true", "")).await?;
     says(&format!("{undeclared:?}"), "looks like a staff address")?;
+
     publish(&shop.client, COMPLAINT).await?;
     publish(&shop.client, OFFER).await?;
     shop.client.put_contact_policy("caps: [{ of: email, at_most: 1, within: 1d }]", "test").await?;
@@ -283,6 +288,7 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
         shop.settled(who, "complaint").await?;
         ensure!(execution(&shop.client, &customer(who), "complaint").await?.stage == "filed");
     }
+
     let got = shop.relay.got();
     ensure!(got.len() == 4, "{got:?}");
     for mail in got {
@@ -293,6 +299,7 @@ async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
             mail.raw
         );
     }
+
     ensure!(shop.offer("bo", "bo@example.org").await?, "staff mail used up the customer's cap");
     ensure!(!shop.offer("bo", "bo@example.org").await?);
     Ok(())

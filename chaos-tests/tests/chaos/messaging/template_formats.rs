@@ -100,6 +100,7 @@ async fn markup(client: &Client) -> Result<()> {
         ensure!(email.text().trim_end() == text, "{body}: {email:?}");
         says(email.html(), html)?;
     }
+
     let document = DOCUMENT.replace("NAME", "{{ vars.items[0] }}");
     let email = render(client, format!("Subject: Hi\n\n{document}")).await?;
     ensure!(email.html() == DOCUMENT.replace("NAME", "&lt;b&gt;|*"), "{email:?}");
@@ -129,6 +130,7 @@ async fn mistakes(client: &Client) -> Result<()> {
         let refused = client.put_template(name, text, None, "test").await.err();
         says(&refused.context(text)?.to_string(), expected)?;
     }
+
     for (body, expected) in [
         ("[A](www.x.test/a)", "write https://www.x.test/a"),
         ("{% if vars.a %}[A](/sale/{{ vars.a }}){% endif %}", "\"/sale/…\" cannot work"),
@@ -147,6 +149,7 @@ async fn mistakes(client: &Client) -> Result<()> {
         ensure!(warnings.is_empty() == expected.is_empty(), "{body}: {warnings:?}");
         says(&warnings.concat(), expected)?;
     }
+
     let inline = VISIT.replace("template: visit", "subject: Hi, html: '<a href=\"/sale\">A</a>'");
     let published = client.publish(&inline, "test").await?;
     says(&format!("{:?}", published.problems), "cannot work in an email")
@@ -165,6 +168,7 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
     put("visit.ar", "Subject: Hi\n\nMarhaba").await?;
     ensure!(put("visit.fr", "{{ content }}").await.is_err());
     publish(client, VISIT).await?;
+
     for (who, language, text, root) in [
         ("a", "de-DE", "Hallo Juli 14:30 Bis bald", r#"lang="de" dir="ltr""#),
         ("b", "DE_at", "Servus Juli 14:30 Bis bald", r#"lang="de-AT""#),
@@ -181,6 +185,7 @@ async fn languages(client: &Client, relay: &MailRelay) -> Result<()> {
             .data(&json!({ "starts": "2031-07-04T12:30:00Z" }))?
             .attributes(&json!({ "language": language }))?;
         send(client, booked).await?;
+
         let mail = received(relay, who).await?;
         let got = mail.part("text/plain");
         ensure!(got.split_whitespace().eq(text.split(' ')), "{language}: {got}");

@@ -119,6 +119,7 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
                 attempts: { per_workspace: { staging: 1, '*': 5 } }\n";
     let file = bench.files.write("site/endpoints/crm.yaml", text)?;
     let site = bench.files.path("site");
+
     says(
         &bench.run(1, &format!("apply {site} --workspace other")).await?,
         "crm.yaml:3:3: error: `per_workspace` has no value for `other`",
@@ -132,10 +133,12 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
         says(&bench.run(0, &format!("endpoint show crm --workspace {workspace}")).await?, url)?;
     }
     ensure!(bench.client.endpoints().await?[0].attempts == 5);
+
     bench.run(0, &format!("pull {site}")).await?;
     bench.run(0, "endpoint put crm --url http://127.0.0.1:9/new").await?;
     says(&bench.run(1, &format!("pull {site} --force")).await?, "not overwritten")?;
     ensure!(std::fs::read_to_string(file)? == text);
+
     bench.files.write(
         "site/journeys/trial.yaml",
         &TRIAL.replace("days: 3", "days: { per_workspace: { default: 3 } }"),

@@ -32,6 +32,7 @@ async fn a_limit_is_reported_from_80_percent_until_there_is_room_again() -> Resu
     let client = server.client()?;
     let labels = r#"{resource="titles",workspace="default"}"#;
     let mut before = 0;
+
     for (count, warning) in [
         (3_276, None),
         (3_277, Some("has used at least 80% of")),
@@ -43,6 +44,7 @@ async fn a_limit_is_reported_from_80_percent_until_there_is_room_again() -> Resu
         let titles = changed.map(|n: usize| (format!("shop.t{n}"), title.to_owned()));
         client.put_titles(titles, false, "ann").await?;
         before = count;
+
         let status = server.commands().ends(0, &["cluster", "status"]).await?;
         let expected = warning.map(|words| {
             format!("notice: workspace default {words} its limit of 4096 signal type titles")
@@ -100,6 +102,7 @@ fn erasure(n: usize, cluster: &str) -> stored::Erasure {
         purged_at: at + 9_000_000 + node as i64,
         change: random_hex("change", 0)[..16].to_owned(),
     };
+
     stored::Erasure {
         id: format!("{at:014x}"),
         workspace: WORKSPACE.to_owned(),
@@ -141,6 +144,7 @@ async fn fill(dir: PathBuf) -> Result<()> {
     let group = host.join_group(GroupId::CATALOG, machine.clone(), 0).await?;
     let mut role = group.role();
     role.wait_for(|role| matches!(role, Role::Owner { .. })).await?;
+
     let catalog = Catalog::new(machine, group, "");
     let cluster = catalog.facts().context("no cluster")?.cluster;
     for unit in 0..scaled(1) {
@@ -153,6 +157,7 @@ async fn fill(dir: PathBuf) -> Result<()> {
         });
         catalog.change_unviewed("test", patience(), |_| Ok(Some(change))).await?;
     }
+
     catalog.group().checkpoint_now().await??;
     host.close().await;
     Ok(())

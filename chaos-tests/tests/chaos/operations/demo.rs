@@ -94,16 +94,19 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     says(&demo.log, "33 % (1 of 3)")?;
     let printed = demo.log.lines().filter(|line| !line.contains(" WARN "));
     ensure!(printed.count() < 25, "{}", demo.log);
+
     let loaded = entries(&client).await?;
     ensure!(loaded >= CUSTOMERS, "{loaded} entries");
     ensure!(client.path_definitions().await?.len() == 1);
     ensure!(!client.views().await?.is_empty());
+
     let audiences = client.audiences().await?.audiences;
     ensure!(audiences.len() >= 4, "{audiences:?}");
     ensure!(audiences.iter().all(|a| a.members > 0), "{audiences:?}");
     ensure!(audiences.iter().any(|a| a.journeys == ["win_back"]));
     let broadcast = client.broadcast("new_listings").await?;
     ensure!(broadcast.counts.unwrap_or_default().sent > 0, "{broadcast:?}");
+
     let sales = sojourn_client::wire::RunDashboardRequest {
         name: "sales".to_owned(),
         ..Default::default()
@@ -117,6 +120,7 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
             .flat_map(|cell| cell.terms.iter().chain([cell]));
         ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
     }
+
     until("an underwriter has a task", PATIENCE, async || {
         let tasks = client.tasks("underwriting", "", 0).await?.tasks;
         Ok((!tasks.is_empty()).then_some(()))
@@ -127,6 +131,7 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
         Ok((entries(&client).await? > loaded).then_some(()))
     })
     .await?;
+
     let empty = Server::start(Setup::default()).await?;
     let files =
         crate::operations::apply::copy(&Cli::of(client.server()), &empty.commands()).await?;

@@ -22,6 +22,7 @@ async fn the_readme_shows_what_its_commands_print() -> Result<()> {
             .find_map(|part| part.strip_prefix(start))
             .with_context(|| format!("no block starts with {start:?}"))
     };
+
     let folder = tempfile::tempdir()?;
     std::fs::write(folder.path().join("cart.yaml"), block("yaml\n")?)?;
     let relay = MailRelay::listen(0).await?;
@@ -32,6 +33,7 @@ async fn the_readme_shows_what_its_commands_print() -> Result<()> {
             .env("SOJOURN_LISTEN__PUBLIC_URL", "https://sojourn.example.com"),
     )
     .await?;
+
     for step in block("console\n$ sojourn ")?.split("$ sojourn ") {
         let (line, shown) = step.split_once('\n').context("a command and its output")?;
         let mut command = server.commands().command(line.split(' '))?;

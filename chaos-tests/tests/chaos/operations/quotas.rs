@@ -323,8 +323,8 @@ async fn journeys_beyond_the_quota_are_refused_but_new_versions_are_not() -> Res
     publish(&client, ORDER).await?;
     publish(&client, &ORDER.replace("2h", "3h")).await?;
     let second = ORDER.replace("journey: order", "journey: second");
-    let refused = client.publish(&second, "test").await.err();
-    let refused = refused.context("the second journey was published")?;
+    let refused =
+        client.publish(&second, "test").await.err().context("the second journey was published")?;
     says(&refused.to_string(), "has reached its quota of journeys (1)")?;
     raise(&cli, "--journeys", 2).await?;
     publish(&client, &second).await

@@ -22,11 +22,13 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
+
     let mut pending = Vec::new();
     for n in 0..600 {
         let who = customer(&format!("c{n}"));
         pending.push((n, client.enqueue(signal("s.start", &who, "start")).await?));
     }
+
     // Stop the server when only some of the signals have been processed.
     sojourn_chaos_tests::wait::until("a first receipt", Duration::from_secs(20), async || {
         Ok((server.receipts().await? > 0).then_some(()))
@@ -36,8 +38,10 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     let status = server.stop().await?;
     ensure!(status.code() == Some(0), "it ended with {status}: {}", server.stderr());
     ensure!(begun.elapsed() < STOP, "it took {:?}", begun.elapsed());
+
     let took = server.again().await?;
     ensure!(took < Duration::from_secs(20), "the start took {took:?}");
+
     // The restarted server processes the remaining signals, each exactly once.
     let mut receipts = Vec::new();
     for (n, answer) in pending {
@@ -49,6 +53,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     acknowledged_is_never_lost(&client, &receipts).await?;
     let now = figures(&client, "short").await?;
     ensure!(now.report.started == 600 && now.executions.len() == 600, "{:?}", now.report);
+
     // Restart again, this time with no log entries to replay.
     server.stop().await?;
     server.again().await?;
@@ -86,6 +91,7 @@ async fn a_starting_node_is_alive_and_can_be_stopped() -> Result<()> {
     };
     let mut server = Server::new(setup)?;
     server.launch()?;
+
     let alive = async || Ok(server.http("/health").await.ok());
     let alive = sojourn_chaos_tests::wait::until("it is alive", Duration::from_secs(20), alive);
     ensure!(alive.await? == (200, "ok\n".to_owned()));
@@ -93,6 +99,7 @@ async fn a_starting_node_is_alive_and_can_be_stopped() -> Result<()> {
         let (code, why) = server.http(path).await?;
         ensure!(code == 503 && why.contains("starting"), "{path}: {code} {why}");
     }
+
     let begun = Instant::now();
     let status = server.stop().await?;
     ensure!(

@@ -197,6 +197,7 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     shop.run(&["contact", "put", &files.write("contact.yaml", "channels: [sms]")?]).await?;
     publish(client, OFFER).await?;
     link_identifiers(client).await?;
+
     let details = json!({
         "email": "old@ann.example",
         "work_email": "work@ann.example",
@@ -214,6 +215,7 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     }
     eventually("the emails are sent", || shop.relay.got().len() == 4).await?;
     sms.until("POST", 4).await?;
+
     // The messages stay in the history of the record that is merged away.
     let left = json!({ "email": "new@ann.example", "unsubscribed": true });
     send(client, signal("crm.synced", "1", "crm=1 visitor=1").attributes(&left)?).await?;
@@ -227,11 +229,13 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
     ] {
         run(&shop, 0, &format!("suppression add {address} --reason complaint")).await?;
     }
+
     for person in ["crm=1", "email=listed@bo.example"] {
         let export = run(&shop, 0, &format!("customer export {person}")).await?;
         ensure!(export.matches(r#""reason":"complaint""#).count() == 1, "{export}");
         erase(&shop, person).await?;
     }
+
     let list = run(&shop, 0, "suppression list").await?;
     for hidden in ["ann.example", "bo.example", "612345678"] {
         ensure!(!list.contains(hidden), "{list}");
@@ -241,6 +245,7 @@ async fn an_opt_out_outlasts_the_erasure_for_every_address_but_not_for_colleague
         let arrived = shop.offer(address, &format!("{address}.example")).await?;
         ensure!(arrived == (address == "rep@shop"), "{address}");
     }
+
     shop.tell("crm.synced", "back", json!({ "phone": "0031612345678" })).await?;
     let back = client.customer(&who("id=back"), Read::default()).await?;
     let consent = back.consent.unwrap_or_default();

@@ -201,6 +201,7 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     for (name, text) in FILES {
         files.write(name, &fill(text))?;
     }
+
     for name in ["gone", "busy", "old"] {
         run(shop, 0, &format!("endpoint put {name} --url {}/{name} --breaker-failures 1", api.url))
             .await?;
@@ -209,6 +210,7 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     shop.relay.refuse("work", &fill("550 5.1.1 <work.MARK@example.org>: user unknown"));
     shop.relay
         .refuse("refused", &fill("554 5.7.1 <refused.MARK@example.org>: relay access denied"));
+
     for journey in [SALE, READER] {
         publish(&shop.client, journey).await?;
     }
@@ -220,12 +222,14 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
     for step in LATER_STEPS.lines() {
         run(shop, 0, &fill(step)).await?;
     }
+
     let hook = run(shop, 0, "hook put form --type news.joined --customer crm=/id").await?;
     let hook = direct(shop, &hook);
     let url = hook.split_whitespace().find(|word| word.starts_with("http://"));
     for body in [r#"{"id":"MARK"}"#, r#"{"unmapped":"MARK"}"#] {
         http::post(url.context("the hook's URL")?, &[], &fill(body)).await?;
     }
+
     until_shown(shop, "endpoint list", &format!("{} answered 410", api.url)).await?;
     until_shown(shop, "endpoint list", "answered 503").await?;
     until_shown(shop, "cluster status", MARKER).await
@@ -233,9 +237,9 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_response_file_log_or_restore_keeps_the_marker() -> Result<()> {
-    let setup = Setup { shards: 2, ..Setup::default() };
-    let setup =
-        setup.env("SOJOURN_LISTEN__PUBLIC_URL", ORIGIN).env("SOJOURN_EMAIL__TRACKING", "true");
+    let setup = Setup { shards: 2, ..Setup::default() }
+        .env("SOJOURN_LISTEN__PUBLIC_URL", ORIGIN)
+        .env("SOJOURN_EMAIL__TRACKING", "true");
     let mut shop = Shop::open(setup.many_checkpoints()).await?;
     let api = MockApi::start(|request| {
         let status = if request.line.contains("gone") { 410 } else { 503 };

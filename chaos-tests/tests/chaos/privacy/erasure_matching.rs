@@ -125,6 +125,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let url = hook(&shop).await?;
     let details = json!({ "email": "ann@example.org", "phone": "+447700900123" });
     send(&shop.client, signal("shop.ordered", "1", "member=70412").attributes(&details)?).await?;
+
     let waiting = json!([
         { "id": "hers-1", "of": 1, "requested_by": 70412 },
         { "id": "hers-2", "of": 2, "text": "Call 07700 900123!" },
@@ -147,6 +148,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     for events in [waiting, dropped, referral] {
         post(&url, &[], &events).await?.with_status(200)?;
     }
+
     let export = shop.server.run(["customer", "export", "member=70412"]).await?;
     let lines = String::from_utf8(export.stdout)?;
     ensure!(
@@ -165,6 +167,7 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let verify = format!("customer erasure {id} --wait 60 --verify member=70412");
     says(&run(&shop, 0, &verify).await?, "someone else's: 4")?;
     says(&until_receipt(&cli, id, is_complete).await?.to_string(), "kept 4 of the waiting")?;
+
     let (new, _) = restored(&place, Setup::default()).await?;
     new.client()?.cluster_begin_restored("test").await?;
     for server in [&shop.server, &new] {
@@ -213,6 +216,7 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
         "journey: kept\nentry: [{ on: club.joined }]\nstages: [{ stage: s, end: done }]",
     )
     .await?;
+
     for (address, others, flag, code) in [
         ("email=home@example.org", ["member=1", "member=2"], "--yes", 0),
         ("email=solo@example.org", ["trip=1", "trip=2"], "--key-only", 1),
@@ -221,6 +225,7 @@ async fn level_9_verifies_an_erasure_that_spared_a_household() -> Result<()> {
             let both = format!("{key} {address}");
             send(&client, signal("club.joined", both.trim(), both.trim())).await?;
         }
+
         let receipt =
             cli.json(&["customer", "erase", address, "--reason", "asked", "--now", flag]).await?;
         let id = receipt["id"].as_str().unwrap_or_default();

@@ -119,6 +119,7 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
             send(&client, signal(kind, &customer(who), kind)).await?;
         }
     }
+
     // A plain byte search works, because LZ4 stores the first occurrence of any text literally.
     let is_on_disk = |word: &str| {
         tables(&server.data())
@@ -126,11 +127,13 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
             .flat_map(std::fs::read)
             .any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
     };
+
     // Erase another customer first, because the purge flushes the remaining rows to table files.
     until_receipt(&cli, &erase(&cli, "id=first").await?, is_complete).await?;
     ensure!(is_on_disk(person));
     until_receipt(&cli, &erase(&cli, &format!("id={person}")).await?, is_complete).await?;
     ensure!(!is_on_disk(person) && is_on_disk(shopper));
+
     cli.ends(0, &words("workspace delete shop --erase-now --yes")).await?;
     until("the workspace has left the files", WHOLE, async || {
         // Nodes delay a purge in order to batch erasures, so skip ahead.
@@ -148,6 +151,7 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
     let cli = server.commands();
     publish(&client, ORDERS).await?;
     fill(&client, "shop.order", 0..scaled(8_400), 1_000, 60_000).await?;
+
     // The first purge also writes the history that was still waiting for a checkpoint or a
     // compaction.
     let mut written = 0;
@@ -158,6 +162,7 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
             Ok(is_complete(&cli.json(&["customer", "erasure", &id]).await?).then_some(()))
         })
         .await?;
+
         let after = written_so_far(&server)?;
         let routine = after[1] - before[1];
         written = after[0] - before[0] - routine;
@@ -166,6 +171,7 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
             table_bytes(&server.data()) / MB
         );
     }
+
     // Allow five files of about 70 MB: a journal, one table in each of three levels, and one as a
     // margin.
     ensure!(written < 5 * 70, "{written} MB");
@@ -186,6 +192,7 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     publish(&client, MEMBERS).await?;
     fill(&client, "web.signup", 0..customers, customers, 0).await?;
     keep_history(&client, 30).await?;
+
     // The mean size of the tables and of the heap in each period. Both swing with every compaction.
     let mut means = [[0; 2]; 10];
     for step in 0..10 * STEPS {
@@ -200,6 +207,7 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
         *disk += table_bytes(&server.data()) / STEPS as u64;
         *memory += counter(&server, "status", "RssAnon:")? * 1_024 / STEPS as u64;
     }
+
     for (column, name) in ["disk", "memory"].into_iter().enumerate() {
         let all = means.map(|mean| mean[column] / MB);
         eprintln!("{name} by period, in MB: {all:?}");

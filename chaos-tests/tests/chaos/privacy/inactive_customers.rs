@@ -90,6 +90,7 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
     link_identifiers(client).await?;
     publish(client, SHOP).await?;
     publish(client, RENEWAL).await?;
+
     let tell = async |kind: &str, key: &str, attributes: Value| {
         send(
             client,
@@ -98,6 +99,7 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
         )
         .await
     };
+
     for key in ["crm=active", "crm=held", "visitor=v1"] {
         tell("shop.opened", key, json!({})).await?;
     }
@@ -106,12 +108,14 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
         &["execution", "hold", "--customer", "crm=held", "--journey", "shop", "--reason", "test"],
     )
     .await?;
+
     tell("shop.closed", "visitor=v1 email=ended@example.org crm=ended", json!({})).await?;
     tell("shop.seen", "crm=dated", json!({ "renews_on": "2099-01-01" })).await?;
     tell("shop.seen", "visitor=v2", json!({ "name": "Mo" })).await?;
     tell("shop.seen", "visitor=v2 crm=merged", json!({})).await?;
     tell("shop.seen", "crm=out", json!({ "email": "out@example.org", "unsubscribed": true }))
         .await?;
+
     let dormant = (0..DORMANT).map(async |n| {
         tell("shop.seen", &format!("crm=c{n}"), json!({ "email": format!("n{n}@example.org") }))
             .await
@@ -216,8 +220,8 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
 
     // A delayed signal recreates an erased customer, unless its event time is before the retention
     // cutoff.
-    let cutoff = receipts.first().and_then(|receipt| receipt.inactive_before);
-    let cutoff = cutoff.context("a cutoff")?;
+    let cutoff =
+        receipts.first().and_then(|receipt| receipt.inactive_before).context("a cutoff")?;
     let order = |id, at| {
         let at = jiff::Timestamp::from_microsecond(at)?;
         anyhow::Ok(signal("shop.opened", id, "crm=c9").time(at))

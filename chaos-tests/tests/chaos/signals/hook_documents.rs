@@ -234,6 +234,7 @@ customer: { id: body.id }
     let secret = server.scratch().join("secret");
     let flags = format!("--secret-file {}", secret.display());
     let url = put_document(&server, "pay", document, &flags).await?;
+
     let body = json!({ "id": 1 });
     let send = async |age: i64| {
         let at = jiff::Timestamp::now().as_second() - age;
@@ -242,10 +243,12 @@ customer: { id: body.id }
         let header = format!("t={at},v1=00,v1={hex}");
         post(&url, &[("x-signature", &header)], &body).await
     };
+
     let missing = send(0).await?.with_status(503)?;
     ensure!(!missing.body.contains("secret"), "{missing:?}");
     std::fs::write(&secret, "")?;
     send(0).await?.with_status(503)?;
+
     std::fs::write(&secret, "key\n")?;
     for (age, status) in [(3_600, 401), (-3_600, 401), (0, 200)] {
         send(age).await?.with_status(status)?;

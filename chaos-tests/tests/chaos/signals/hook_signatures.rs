@@ -68,8 +68,10 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     };
     let host = KeyHost::bind().await?;
     let elsewhere = MockApi::start(|_| (200, Value::Null)).await?;
+
     let refused = "integration add amazon_ses --set topic=arn:aws:sns:s3-us-west-2:1:mail";
     says(&bench.run(1, refused).await?, "expected a topic's ARN")?;
+
     let add = format!("integration add amazon_ses --set topic={TOPIC} --url");
     let args: Vec<&str> = add.split(' ').chain([host.url.as_str()]).collect();
     let added = bench.server.commands().json(&args).await?;
@@ -90,6 +92,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
         (json!({ "SignatureVersion": "2", "Subject": "Für Ann" }), 200),
         (json!({ "Subject": null }), 200),
     ];
+
     let bounce = |address: String| {
         let bounce = json!({ "bounceType": "Permanent", "bouncedRecipients": [{ "emailAddress": address }] });
         json!({ "notificationType": "Bounce", "bounce": bounce }).to_string()
@@ -100,6 +103,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
         requests.insert(format!("amazon_ses#{n}"), one);
     }
     let signed = host.sign(signer, requests).await?;
+
     let send = async |body: &str| {
         let headers = [("content-type", "text/plain; charset=UTF-8")];
         request("POST", url, &headers, body.as_bytes()).await
@@ -111,6 +115,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
         let genuine = send(body).await?;
         genuine.with_status(*status).context(envelope.to_string())?;
     }
+
     let raw_delivery = send(&bounce("raw@example.org".to_owned())).await?;
     raw_delivery.with_status(401)?;
 
@@ -119,6 +124,7 @@ async fn sns_trusts_only_its_topic_and_service(bench: &Bench) -> Result<()> {
     listed.sort();
     ensure!(listed == ["p6@example.org", "p7@example.org"], "{listed:?}");
     ensure!(elsewhere.requests("").is_empty());
+
     let topic = TOPIC.replace(':', "%3A");
     let expected = [
         "/SimpleNotificationService-1a2b.pem".to_owned(),
@@ -149,6 +155,7 @@ async fn hooks_verify_public_keys_passwords_and_sns_messages() -> Result<()> {
 async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<()> {
     let bench = Bench::start().await?;
     bench.files.write("default/key", "shared")?;
+
     let sign = |header: &Value, audience: &str| {
         let claims = json!({ "iss": "shop", "aud": [audience], "nbf": "1700000000", "exp": 1e11 });
         let parts = [header, &claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
@@ -159,6 +166,7 @@ async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<
     };
     let plain = json!({ "alg": "HS256" });
     let extended = json!({ "alg": "HS256", "crit": ["a"], "a": 1 });
+
     let cli = bench.server.commands();
     let body = json!({ "id": "ann" });
     for (claims, accepts_any) in [("iss: shop", true), ("aud: app", false)] {
@@ -172,6 +180,7 @@ async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<
             let warns = reply["warnings"].to_string().contains("no audience");
             ensure!(warns == accepts_any, "{reply}");
         }
+
         let url = saved["address"].as_str().context("no URL")?;
         for (token, status) in [
             (sign(&plain, "app"), 200),

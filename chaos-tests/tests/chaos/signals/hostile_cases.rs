@@ -123,6 +123,7 @@ pub fn cases() -> Vec<Case> {
             "65 keys",
         ),
     ];
+
     cases.extend([
         kind("", "expected 1 to 128"),
         kind("h up", "characters"),
@@ -135,6 +136,7 @@ pub fn cases() -> Vec<Case> {
         kind("now", "is reserved"),
         kind("action.failed", "is reserved"),
     ]);
+
     cases.extend([
         value("empty value", String::new(), "empty value"),
         value("blank value", " \t\u{2003} ".into(), "empty value"),
@@ -144,6 +146,7 @@ pub fn cases() -> Vec<Case> {
         value("bell", "go\u{7}od".into(), "U+0007"),
         value("next line", "go\u{85}od".into(), "U+0085"),
     ]);
+
     let deep = format!("{{\"a\":{}1{}}}", "[".repeat(10_000), "]".repeat(10_000));
     let objects = format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000));
     let long = |bytes: usize| format!("{{\"a\":\"{}\"}}", "x".repeat(bytes));

@@ -17,6 +17,7 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
         send(&client, signal("h.start", &customer(&format!("c{n}")), "start")).await?;
         send(&client, signal("h.nothing", &customer("good"), &format!("n{n}"))).await?;
     }
+
     let list = v1::ListExecutionsRequest { page_size: 2, ..v1::ListExecutionsRequest::default() };
     let token = executions.list(list.clone()).await?.into_inner().next_page_token;
     ensure!(!token.is_empty(), "there is a next page");
@@ -41,6 +42,7 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
         let status = executions.list(request).await.err().context(name)?;
         violation(&status, "page_token").context(name)?;
     }
+
     let page = |who: &str, token: &str| v1::TimelineRequest {
         execution: Some(v1::ExecutionRef {
             customer: Some(identifier("id", who)),
@@ -63,8 +65,10 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
         let status = executions.timeline(request).await.err().context(name)?;
         violation(&status, "page_token").context(name)?;
     }
+
     let too_many = v1::ListExecutionsRequest { page_size: 1_001, ..list };
     violation(&executions.list(too_many).await.err().context("1,001")?, "page_size")?;
+
     for id in ["", "x", "0123-4567-1", &"f".repeat(100_000), "../../etc/passwd"] {
         let request = v1::GetExecutionRequest {
             execution: Some(v1::ExecutionRef { id: id.into(), ..v1::ExecutionRef::default() }),
@@ -73,10 +77,12 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
         let status = executions.get(request).await.err().context("an id that is none")?;
         violation(&status, "execution")?;
     }
+
     // This ID is well formed, but no execution has it.
     let unknown = sojourn_client::ExecutionRef::Id(format!("{:016x}-{:016x}-1", 1, 2));
     let error = client.get(&unknown, Read::default()).await.err().context("an unknown id")?;
     ensure!(error.is_not_found(), "{error:?}");
+
     let command = v1::CommandRequest {
         execution: page("good", "").execution,
         id: "c".into(),
@@ -96,6 +102,7 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
     let nowhere =
         v1::OverrideRequest { command: Some(command), to: String::new(), run_actions: false };
     violation(&executions.r#override(nowhere).await.err().context("nowhere")?, "to")?;
+
     let found = client.get(&latest(&customer("good"), "steps"), Read::default()).await?;
     ensure!(found.execution.is_some_and(|e| e.stage == "one" && e.visit == 1));
     healthy(&mut server).await

@@ -128,11 +128,15 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
     let (mut server, client, channel) = begun().await?;
     let before = figures(&client, "steps").await?;
     let send = "/sojourn.v1.Signals/Send";
+
     let request = Bytes::from(field(2, &broken_signal()));
-    let status = raw::unary(channel.clone(), send, request).await;
-    let status = status.err().context("an identifier that is no text")?;
+    let status = raw::unary(channel.clone(), send, request)
+        .await
+        .err()
+        .context("an identifier that is no text")?;
     let text = violation(&status, "signal.identifiers.value")?;
     ensure!(text.contains("UTF-8"), "{text}");
+
     for (name, bytes) in [
         ("nonsense", vec![0xff; 64]),
         ("a length beyond the end", vec![0x12, 0xff, 0xff, 0x03, 0x0a]),
@@ -141,17 +145,20 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
         // Each byte opens another nested protobuf group.
         ("groups without end", vec![0x1b; 5_000]),
     ] {
-        let status = raw::unary(channel.clone(), send, bytes.into()).await;
-        let status = status.err().with_context(|| format!("{name} was taken"))?;
+        let status = raw::unary(channel.clone(), send, bytes.into())
+            .await
+            .err()
+            .with_context(|| format!("{name} was taken"))?;
         ensure!(
             status.code() == tonic::Code::InvalidArgument && !status.message().is_empty(),
             "{name}: {status:?}"
         );
     }
+
     // A message over the size limit must still get a proper error.
     let huge = Bytes::from(vec![0u8; 17 << 20]);
-    let status = raw::unary(channel.clone(), send, huge).await;
-    let status = status.err().context("17 MiB were taken")?;
+    let status =
+        raw::unary(channel.clone(), send, huge).await.err().context("17 MiB were taken")?;
     ensure!(
         matches!(
             status.code(),
@@ -159,6 +166,7 @@ async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> 
         ),
         "{status:?}"
     );
+
     healthy(&mut server).await?;
     ensure!(figures(&client, "steps").await? == before, "something was half done");
     Ok(())
@@ -185,11 +193,13 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
             messages.push(request.encode_to_vec().into());
         }
     }
+
     let last = messages.len() as u64;
     // Add a request that has a valid number but a signal that cannot be decoded.
     let mut number = vec![0x08];
     prost::encoding::encode_varint(last, &mut number);
     messages.push([number, field(3, &broken_signal())].concat().into());
+
     let mut good = honest();
     good.id = "after all".into();
     good.r#type = "h.nothing".into();
@@ -207,19 +217,21 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
     }
     let incoming = tokio_stream::wrappers::ReceiverStream::new(receiver);
     let mut acks = raw::stream(channel, "/sojourn.v1.Signals/Stream", incoming).await?;
+
     let mut results = std::collections::BTreeMap::new();
     while results.len() < expected {
         let message = acks
             .message()
             .await
-            .with_context(|| format!("after {} of {expected} acks", results.len()))?;
-        let message = message.context("the stream ended")?;
+            .with_context(|| format!("after {} of {expected} acks", results.len()))?
+            .context("the stream ended")?;
         for ack in v1::StreamResponse::decode(message)?.acks {
             let result = ack.result.and_then(|r| r.result).context("a result")?;
             ensure!(results.insert(ack.number, result).is_none(), "{} twice", ack.number);
         }
     }
     drop(sender);
+
     for (n, (name, _, field, says)) in cases.iter().enumerate() {
         let n = n as u64;
         match &results[&(2 * n)] {
@@ -237,6 +249,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
             }
         }
     }
+
     match &results[&last] {
         item_result::Result::Error(e) => {
             ensure!(e.code == tonic::Code::InvalidArgument as i32, "{e:?}");
@@ -245,6 +258,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
     }
     let after = &results[&(last + 1)];
     ensure!(matches!(after, item_result::Result::Receipt(_)), "{after:?}");
+
     healthy(&mut server).await?;
     let visits = cases.len() as u32 + 1;
     ensure!(execution(&client, &customer("good"), "steps").await?.visit == visits);
@@ -265,12 +279,14 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
             })
             .collect(),
     };
+
     for batch in [many(1_001, 0), many(20, 250_000)] {
         let status = signals.send_batch(batch).await.err().context("too much")?;
         let text = violation(&status, "signals")?;
         ensure!(text.contains("expected at most 1000"), "{text}");
     }
     ensure!(records(&client, &customer("good")).await?.len() == 1, "nothing of it was taken");
+
     let mut batch = many(1_000, 0);
     for n in [0, 499, 999] {
         batch.signals[n].id.clear();
@@ -288,6 +304,7 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
             }
         }
     }
+
     ensure!(records(&client, &customer("good")).await?.len() == 998);
     healthy(&mut server).await
 }
@@ -317,14 +334,17 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
         let second = send(&client, signal("h.up", &two, &format!("b{n}"))).await?;
         ensure!(second.word() == "moved", "{also:?} is another than {written:?}: {second:?}");
         ensure!(first.customer == second.customer, "{first:?} and {second:?}");
+
         server.crash().await?;
         let found = execution(&client, &two, "steps").await?;
         ensure!(found.stage == "two", "after a crash {also:?} is in {}", found.stage);
     }
+
     let ada = Identifier::new("email", "Ada@Example.COM");
     send(&client, signal("h.start", &ada, "mail")).await?;
     let again = Identifier::new("email", "ada@example.com");
     ensure!(execution(&client, &again, "steps").await?.stage == "one");
+
     // Unlike email addresses, `id` values are case-sensitive.
     let upper = send(&client, signal("h.up", &customer("GOOD"), "case")).await?;
     ensure!(upper.no_match, "{upper:?}");
@@ -339,6 +359,7 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
     let up = signal("h.up", &good, "odd").data_bytes(odd);
     let receipt = send(&client, up.clone()).await?;
     ensure!(receipt.word() == "moved", "{receipt:?}");
+
     server.crash().await?;
     let kept = execution(&client, &good, "steps").await?.kept;
     let text = match kept.get("x").and_then(|v| v.kind.clone()) {
@@ -346,18 +367,22 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
         other => bail!("kept as {other:?}"),
     };
     ensure!(text == "nul \u{0}, bell \u{7}, \u{1f600}", "{text:?}");
+
     let entries = records(&client, &good).await?;
     let sent = entries.iter().find_map(|e| match e.cause.as_ref()?.cause.as_ref()? {
         v1::timeline_entry::cause::Cause::Signal(s) if s.id == "odd" => Some(s.data.clone()),
         _ => None,
     });
     ensure!(sent.as_deref() == Some(odd.as_bytes()), "stored as sent: {sent:?}");
+
     let again = send(&client, up).await?;
     ensure!(again.duplicate && !again.content_differs);
+
     // Reusing the ID with different content returns the original receipt, with a warning.
     let other = send(&client, signal("h.up", &good, "odd").data_bytes("{}")).await?;
     ensure!(other.duplicate && other.content_differs, "{other:?}");
     ensure!(again.notes.is_empty() && other.notes.concat().contains("different content"));
+
     // A future event time is replaced with the current time, and the receipt says so.
     let ahead = jiff::Timestamp::from_microsecond(crate::support::now() + 86_400_000_000)?;
     let receipt = send(&client, signal("h.back", &good, "ahead").time(ahead)).await?;

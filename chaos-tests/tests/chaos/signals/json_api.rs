@@ -137,6 +137,7 @@ async fn the_document_gives_each_operations_permission_description_and_required_
     let (status, document) = api.guarded.server().http("/api/v1/openapi.json").await?;
     assert_eq!(status, 200);
     let document: Value = serde_json::from_str(&document)?;
+
     let sender = std::mem::take(&mut api.token);
     let mut permissions = BTreeSet::new();
     for (path, item) in document["paths"].as_object().context("no paths")? {
@@ -156,6 +157,7 @@ async fn the_document_gives_each_operations_permission_description_and_required_
     for permission in ["signals.send", "executions.read", "cluster.change"] {
         ensure!(permissions.contains(permission), "{permissions:?}");
     }
+
     api.token = api.guarded.token("default", "admin").await?;
     check_descriptions_and_required_fields(&api, &document).await
 }

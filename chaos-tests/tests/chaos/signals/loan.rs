@@ -178,6 +178,7 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let file = &part.file;
     let expected = &part.expected;
     let mut server = published(Setup::default()).await?;
+
     // Kill both the server and the import, as a power cut would. The import's saved position is
     // then slightly out of date.
     let mut importing = Importing::start(import(&server, file, "30s")?)?;
@@ -185,6 +186,7 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     server.kill()?;
     drop(importing);
     server.again().await?;
+
     // Kill only the server, and wait for the import to give up.
     let mut importing = Importing::start(import(&server, file, "15s")?)?;
     importing.reached(somewhere(&mut chance, rows), || server.receipts()).await?;
@@ -199,6 +201,7 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     ensure!(json(&broken)?["files"][0]["complete"] == false, "it is not complete");
     let error = String::from_utf8_lossy(&broken.stderr).into_owned();
     ensure!(error.contains("continue from there"), "it says how to go on: {error}");
+
     server.again().await?;
     let finished = output(import(&server, file, "30s")?).await?;
     ensure!(finished.status.success(), "{}", String::from_utf8_lossy(&finished.stderr));

@@ -44,6 +44,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     publish(&client, JOURNEY).await?;
     let ann = customer("ann");
     send(&client, signal("o.start", &ann, "start")).await?;
+
     // Use raw gRPC, so that the SDK cannot be what preserves the order. The signals are pipelined
     // and share one event time.
     let time = Timestamp::now().as_microsecond();
@@ -65,6 +66,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
         .encode_to_vec()
         .into(),
     });
+
     let mut raw = SignalsClient::connect(server.url()).await?;
     // Keep the request stream open until every signal is acknowledged, as a long-lived client
     // would.
@@ -79,6 +81,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     });
     let incoming = tokio_stream::wrappers::ReceiverStream::new(receiver);
     let mut acks = raw.stream(incoming).await?.into_inner();
+
     let mut positions: HashMap<u64, u64> = HashMap::new();
     while positions.len() < MANY {
         let response = acks.message().await?.context("the stream ended early")?;
@@ -97,6 +100,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
         }
     }
     drop(sending.await?);
+
     let went = ids(&timeline(&client, &ann, "line").await?);
     let sent: Vec<String> =
         std::iter::once("start".to_owned()).chain((0..MANY).map(|n| format!("s{n}"))).collect();
@@ -128,6 +132,7 @@ async fn terminal(client: Client, who: Identifier, many: usize) -> Result<Vec<Re
 async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     publish(&server.client()?, JOURNEY).await?;
+
     let many = 150;
     let mut terminals = tokio::task::JoinSet::new();
     for n in 0..8 {
@@ -136,6 +141,7 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
         let client = server.client()?.with_deadline(DEADLINE_MAX);
         terminals.spawn(terminal(client, customer(&format!("c{n}")), many));
     }
+
     // Crash the server midway. The SDK must resend the signals in flight in their original order.
     sojourn_chaos_tests::wait::until(
         "300 receipts",
@@ -148,6 +154,7 @@ async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
     while let Some(done) = terminals.join_next().await {
         receipts.extend(done??);
     }
+
     let client = server.client()?;
     let customers: Vec<_> = (0..8).map(|n| customer(&format!("c{n}"))).collect();
     for who in &customers {

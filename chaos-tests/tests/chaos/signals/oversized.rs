@@ -55,8 +55,10 @@ async fn long_lists_are_refused_before_they_are_decoded() -> Result<()> {
                 "shards: too many items",
             ),
         ] {
-            let status = raw::unary(channel.clone(), method, request.into()).await.err();
-            let status = status.context("a refusal")?;
+            let status = raw::unary(channel.clone(), method, request.into())
+                .await
+                .err()
+                .context("a refusal")?;
             ensure!(status.code() == Code::InvalidArgument, "{status:?}");
             says(status.message(), expected)?;
         }

@@ -141,6 +141,7 @@ async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Resul
         Ok((signals.len() >= expected.len()).then_some(()))
     })
     .await;
+
     let signals = vendor_signals(bench, preset).await?;
     let mut found: Vec<String> = signals.iter().map(heading).collect();
     let mut headings: Vec<&str> = expected.clone().map(|(heading, _)| heading).collect();
@@ -148,6 +149,7 @@ async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Resul
     headings.sort();
     let failures = bench.client.hook(preset).await?.failures;
     ensure!(found == headings && failures.is_empty(), "{found:#?} {failures:?}");
+
     for (wanted, field) in expected {
         let Some((pointer, value)) = field.split_once('=') else {
             continue;
@@ -173,6 +175,7 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
     let sequences: Map<String, Value> = serde_json::from_str(&sequences.context("not YAML")?)?;
     let all = |key: &'static str| sequences.values().flat_map(move |s| list(&s[key])).map(text);
     let types: BTreeSet<&str> = all("signals").filter_map(|s| s.split(' ').next()).collect();
+
     let host = KeyHost::bind().await?;
     let (forwards, backwards) = tokio::try_join!(Bench::start(), Bench::start())?;
     let orders = [("forwards", &forwards), ("backwards", &backwards)];
@@ -219,9 +222,11 @@ async fn every_event_reaches_its_customer_in_either_order() -> Result<()> {
                     response.with_status(200).context(name.clone())?;
                 }
             }
+
             let checked = check_signals(bench, preset, list(&sequence["signals"])).await;
             checked.context(format!("{preset} {order}"))?;
         }
+
         let listed = bench.client.suppressions(Default::default()).await?;
         let listed: BTreeSet<_> = listed
             .suppressions
@@ -258,12 +263,14 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
         let command = "integration add --only incoming --credential-env webhook_secret=VENDOR";
         Vec::from_iter(command.split(' ').chain([preset]))
     };
+
     let unlinked = shop.run(&add("hubspot")).await?;
     says(&unlinked, "sojourn identity put hubspot_id email")?;
     let link = ["identity", "put", "hubspot_id", "zoho_crm_id", "email"];
     shop.run(&link).await?;
     let linked = shop.run(&add("hubspot")).await?;
     ensure!(!linked.contains("does not link"), "{linked}");
+
     let commands = shop.server.commands();
     let hubspot = commands.json(&add("hubspot")).await?;
     let zoho = commands.json(&add("zoho_crm")).await?;
@@ -283,6 +290,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
         ];
         post(url, &headers, &body).await?.with_status(200)
     };
+
     let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
     let mut addresses = Vec::new();
     for (n, order) in orders.into_iter().enumerate() {
@@ -302,9 +310,11 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
             json!({ "event": "deal.created", "id": deal, "contact_id": contact }),
             json!({ "event": "deal.won", "id": deal }),
         ];
+
         for step in order {
             let mut event = from_hubspot[step].clone();
-            (event["subscriptionId"], event["eventId"]) = (step.into(), n.into());
+            event["subscriptionId"] = step.into();
+            event["eventId"] = n.into();
             event["occurredAt"] = (millis - 3_000 + 1_000 * i64::try_from(step)?).into();
             to_hubspot(&event).await?;
             let token = [("x-webhook-token", SECRET)];
@@ -313,6 +323,7 @@ async fn a_won_deal_emails_its_contact_in_any_order() -> Result<()> {
         }
         addresses.extend([first, second]);
     }
+
     for address in &addresses {
         eventually(address, || shop.subjects(address) == ["Welcome aboard"]).await?;
     }

@@ -53,8 +53,7 @@ stages:
         { "type": "alias", "userId": 7, "previousId": "v2" },
     ] });
     let packed = gzip(batch.to_string().as_bytes())?;
-    let answer = request("POST", &url("batch"), &[GZIP], &packed).await?;
-    let answer = answer.with_status(200)?.json();
+    let answer = request("POST", &url("batch"), &[GZIP], &packed).await?.with_status(200)?.json();
     let counts = json!({ "accepted": 8, "no_customer": 1, "invalid": 1 });
     ensure!(answer["counts"] == counts, "{answer}");
 
@@ -64,8 +63,7 @@ stages:
     let customer = client.customer(&aliased, Read::default()).await?;
     ensure!(customer.attributes.keys().eq(["email"]), "{customer:?}");
     let signals = received(&client, "shop").await?;
-    let order = signals.iter().find(|s| s.r#type == "shop.Order_Completed");
-    let order = order.context("no order")?;
+    let order = signals.iter().find(|s| s.r#type == "shop.Order_Completed").context("no order")?;
     let data: Value = serde_json::from_slice(&order.data)?;
     let context = json!({ "locale": "de", "ip": "192.0.2.1" });
     ensure!(

@@ -128,6 +128,7 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
         client.put_template("hi.de", text, None, "test").await?;
     }
     let revisions = client.template_history("hi.de").await?;
+
     let shard_of = async |name: &str| {
         anyhow::Ok(
             send(&client, signal("no.thing", &customer(name), "0"))
@@ -141,12 +142,14 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     while shard_of(&friend).await? == shard_of("ann").await? {
         friend.push('o');
     }
+
     let early = backup(&old.commands(), &place).await?;
     send(&client, signal("web.invited", &ann, "1").data(&serde_json::json!({ "friend": friend }))?)
         .await?;
     until_execution(&client, &ann, "invite", "has sent", |e| e.owed.is_empty()).await?;
     send(&client, signal("web.seen", &ann, "2")).await?;
     let mut late = backup(&old.commands(), &place).await?;
+
     // Edit the manifest as if the friend's shard had been backed up just before the `signal` action
     // reached it.
     let shard = shard_of(&friend).await?;
@@ -154,6 +157,7 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
     late["shards"][shard] = early["shards"][shard].clone();
     std::fs::write(file, mixed.to_string())?;
+
     old.faults()?.skip(Duration::from_mins(10))?;
     until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
 
@@ -162,6 +166,7 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     let client = new.client()?;
     // This also waits until the shards have an owner.
     has_hashes_of(&new, &late).await?;
+
     let refused =
         client.with_deadline(Duration::from_secs(4)).send(signal("l.tick", &ann, "3")).await;
     says(&format!("{refused:?}"), "begin-restored")?;
@@ -169,6 +174,7 @@ async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards
     // The timer is overdue, but a suspended cluster must not fire it or change any state.
     has_hashes_of(&new, &late).await?;
     ensure!(execution(&client, &customer(&friend), "load").await.is_err());
+
     ensure!(client.cluster_begin_restored("story").await?.repeated == 1);
     ensure!(revisions.len() == 2 && client.template_history("hi.de").await? == revisions);
     ensure!(client.template("hi.de").await?.is_some_and(|t| !t.outdated));
@@ -186,6 +192,7 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let first = backup(&cli, &place).await?;
     ticks(&server, "a", 12).await?;
     let second = backup(&cli, &place).await?;
+
     says(
         &cli.ends(0, &["backup", "check", "--restore", "--from", &place]).await?,
         "verified the hashes",
@@ -194,6 +201,7 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
         &cli.ends(2, &["restore", &place, "--data", &server.data().display().to_string()]).await?,
         "not empty",
     )?;
+
     let target = server.scratch().join("new").display().to_string();
     let (file, mut changed) = manifest(&place, id(&second))?;
     changed["shards"][3]["hash"] = "00".into();
@@ -202,6 +210,7 @@ async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     says(&refusal, "shard 3 of backup")?;
     says(&refusal, &format!("--at {}", id(&first)))?;
     cli.ends(0, &["restore", &place, "--data", &target, "--at", id(&first)]).await?;
+
     let object =
         changed["shards"][1]["history"][0]["objects"][0]["name"].as_str().context("an object")?;
     std::fs::write(Path::new(&place).join(object), "cut")?;
@@ -251,9 +260,11 @@ async fn backups_work_in_a_bucket() -> Result<()> {
         skipped("SOJOURN_RCLONE names no rclone with `serve s3`");
         return Ok(());
     };
+
     let server = Server::start(Setup::default()).await?;
     publish(&server.client()?, JOURNEY).await?;
     ticks(&server, "a", 12).await?;
+
     let buckets = server.scratch().join("buckets");
     let address = sojourn_chaos_tests::process::Addresses::fixed()?.http;
     std::fs::create_dir_all(buckets.join("ours"))?;
@@ -266,6 +277,7 @@ async fn backups_work_in_a_bucket() -> Result<()> {
         Ok(tokio::net::TcpStream::connect(address).await.ok())
     })
     .await?;
+
     let run = async |secret: &str, args: &[&str]| {
         let mut command = server.cli(args)?;
         command.args(["--json", "--to", "s3://ours/a b/c"]).env_clear();
@@ -277,6 +289,7 @@ async fn backups_work_in_a_bucket() -> Result<()> {
         ]);
         sojourn_chaos_tests::cli::output(command).await
     };
+
     ensure!(run("wrong", &["backup", "now"]).await?.status.code() == Some(1));
     for full in [true, false] {
         ensure!(crate::support::json(&run("right", &["backup", "now"]).await?)?["full"] == full);

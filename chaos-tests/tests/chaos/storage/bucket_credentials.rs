@@ -43,6 +43,7 @@ async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> R
         used.lock().insert(key.to_owned());
         return bucket.run(request).await;
     }
+
     let source = if path == "/agent" { "container" } else { "instance" };
     used.lock().insert(source.to_owned());
     let credentials = json!({
@@ -69,8 +70,10 @@ async fn only_the_configured_source_of_credentials_is_used() -> Result<()> {
     let used = Used::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let mock = format!("http://{}", listener.local_addr()?);
-    let routes = axum::Router::new().fallback(serve).with_state(objects.clone());
-    let routes = routes.layer(from_fn_with_state(used.clone(), platform));
+    let routes = axum::Router::new()
+        .fallback(serve)
+        .with_state(objects.clone())
+        .layer(from_fn_with_state(used.clone(), platform));
     tokio::spawn(async { axum::serve(listener, routes).await });
 
     let authority = Authority::new("platform")?;

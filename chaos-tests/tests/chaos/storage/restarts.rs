@@ -59,6 +59,7 @@ impl Ledger {
                 .data(&serde_json::json!({ "n": chance.random_range(0..5) }))?;
             pending.push((signal.clone(), client.enqueue(signal).await?));
         }
+
         for (signal, answer) in pending {
             let outcome = answer.await?;
             let Some(receipt) = outcome.receipt() else {
@@ -113,12 +114,14 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
+
     let mut ledger = Ledger::default();
     for round in 0..4 {
         ledger.round(&client, &mut chance, &customers, 200).await?;
         if round % 2 == 0 {
             checkpointed(&server).await?;
         }
+
         // Log actions finish in the background and add events, so wait for them before taking the
         // snapshot.
         let before = settled(&client).await?;
@@ -131,6 +134,7 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
         ensure!(before == after, "round {round}: {before:#?} became {after:#?}");
         all_promises(&client, &ledger, &customers).await?;
     }
+
     let some = ledger.sent.len() - 60;
     duplicates_get_the_first_answer(&client, &ledger.sent[..60]).await?;
     duplicates_get_the_first_answer(&client, &ledger.sent[some..]).await
@@ -220,11 +224,13 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
     ledger.round(&client, &mut chance, &customers, 300).await?;
     checkpointed(&server).await?;
     ledger.round(&client, &mut chance, &customers, 100).await?;
+
     let before = settled(&client).await?;
     let mut timelines = Vec::new();
     for who in &customers {
         timelines.push(records(&client, who).await?);
     }
+
     if orderly {
         // A clean stop checkpoints and purges the log, so the rebuild must rely on history alone.
         server.stop().await?;
@@ -235,6 +241,7 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
     ensure!(destroy(&folder)? > 0, "there is a checkpoint to destroy");
     server.again().await.context("with its checkpoints destroyed it starts all the same")?;
     ensure!(server.stderr().contains("set aside"), "it says so:\n{}", server.stderr());
+
     let after = figures(&client, "round").await?;
     ensure!(before == after, "{before:#?} became {after:#?}");
     for (who, before) in customers.iter().zip(timelines) {
@@ -242,6 +249,7 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
         ensure!(before == after, "{who}: {before:#?} became {after:#?}");
     }
     all_promises(&client, &ledger, &customers).await?;
+
     // The rebuilt server keeps working, and survives another crash.
     ledger.round(&client, &mut chance, &customers, 100).await?;
     server.crash().await?;

@@ -68,8 +68,7 @@ impl Authority {
     pub fn server(&self) -> Result<(Setup, Issued)> {
         let addresses = Addresses::free();
         let issued = self.issue(&addresses.grpc.ip().to_string())?;
-        let setup = Setup { addresses: Some(addresses), ..Setup::default() };
-        let setup = setup
+        let setup = Setup { addresses: Some(addresses), ..Setup::default() }
             .env("SOJOURN_LISTEN__TLS__CERT", &text(&issued.cert))
             .env("SOJOURN_LISTEN__TLS__KEY", &text(&issued.key));
         Ok((setup, issued))

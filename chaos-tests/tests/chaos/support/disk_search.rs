@@ -73,8 +73,8 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     files(dir, &mut paths)?;
     for path in paths {
         let bytes = read_used(&path)?;
-        let top = path.strip_prefix(dir)?.iter().next().unwrap_or_default();
-        let top = top.to_string_lossy().into_owned();
+        let first = path.strip_prefix(dir)?.iter().next().unwrap_or_default();
+        let top = first.to_string_lossy().into_owned();
         let mut is_there = contains(&bytes, words);
         if top.starts_with("checkpoints") {
             for at in (0..bytes.len()).filter(|at| bytes[*at] != 0) {
@@ -87,6 +87,7 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
             found.places.insert(top);
         }
     }
+
     // Work on copies, because opening a store modifies its files.
     let scratch = tempfile::tempdir()?;
     for store in ["history", "checkpoints"] {
@@ -95,6 +96,7 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     if Store::open(&scratch.path().join("history"))?.has_value(|value| contains(value, words))? {
         found.places.insert("history".to_owned());
     }
+
     let stored = stored_chunks(&scratch.path().join("checkpoints")).map_err(|e| anyhow!(e.what))?;
     for chunk in stored {
         if contains(&chunk, words) || contains(&decompressed(&chunk[9..]), words) {

@@ -177,6 +177,7 @@ pub async fn upload(
         definition: "orders".into(),
         ..Default::default()
     };
+
     let channel = tonic::transport::Endpoint::from_shared(server.url())?.connect().await?;
     let mut batches = EventLogsClient::new(channel.clone()).convert(request).await?.into_inner();
     while let Some(wire::ConvertEventLogResponse { signals, .. }) = batches.message().await? {

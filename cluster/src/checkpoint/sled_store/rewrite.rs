@@ -56,6 +56,7 @@ impl SledStore {
         if dir.join(CORRUPT_MARK).exists() {
             return Err(refused("they are damaged; restart the node".to_owned()));
         }
+
         let free = fs2::available_space(dir).map_err(io)?;
         let needed = used + RESERVE_BYTES;
         if free < needed {
@@ -63,11 +64,13 @@ impl SledStore {
                 "{needed} free bytes are needed, but the disk has {free}"
             )));
         }
+
         let mut opened = self.opened.write();
         let current =
             opened.as_ref().ok_or_else(|| refused("the store has just failed".to_owned()))?;
         let new = dir.with_extension("new");
         let number = current.number;
+
         recover(dir).map_err(io)?;
         let target = open_sled(&new, self.cache_bytes)?;
         let copied = guarded("copying the checkpoints", move || copy(current, &target));
@@ -76,6 +79,7 @@ impl SledStore {
             return Err(fault);
         }
         std::fs::File::open(&new).and_then(|new| new.sync_all()).map_err(io)?;
+
         let closing = opened.take();
         guarded("closing the checkpoints", || {
             drop(closing);
@@ -83,6 +87,7 @@ impl SledStore {
         })?;
         std::fs::rename(dir, dir.with_extension("old")).map_err(io)?;
         recover(dir).map_err(io)?;
+
         let mut attempts = 1;
         let reopened = loop {
             match open_sled(dir, self.cache_bytes) {
@@ -95,6 +100,7 @@ impl SledStore {
             )]
             std::thread::sleep(REOPEN_PAUSE);
         };
+
         // The copy includes unflushed writes, so checkpoints in progress can continue.
         *opened = Some(OpenSled { number, ..reopened });
         Ok(())

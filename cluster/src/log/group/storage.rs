@@ -69,7 +69,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             .await
             .map_err(|failure| StorageIoError::write_vote(AnyError::error(failure)))?;
         let mut state = self.inner.state.lock();
-        (state.vote, state.saving_vote) = (Some(*vote), None);
+        state.vote = Some(*vote);
+        state.saving_vote = None;
         Ok(())
     }
 
@@ -111,6 +112,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 if state.last.is_none() {
                     state.start = entry.log_id.index;
                 }
+
                 let bytes = format::encode_entry(&entry);
                 state.last = Some(entry.log_id);
                 state.recent_bytes += bytes.len();
@@ -122,6 +124,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 state.recent.push_back(Cached { entry, bytes: bytes.len() });
                 encoded.push(bytes);
             }
+
             let durable = inner.durable.load(Ordering::Acquire);
             state.trim_recent(inner.cache_bytes, durable);
             if first.is_some() && std::mem::take(&mut state.end_mark) {
@@ -129,13 +132,11 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             }
             (first, state.next())
         };
-        let done = match first {
-            Some(first) => {
-                ops.push(Op::Append { group: inner.group, first, entries: encoded });
-                OnDurable::Flushed { callback, durable: inner.durable.clone(), next }
-            }
-            None => OnDurable::Flushed { callback, durable: inner.durable.clone(), next },
-        };
+
+        if let Some(first) = first {
+            ops.push(Op::Append { group: inner.group, first, entries: encoded });
+        }
+        let done = OnDurable::Flushed { callback, durable: inner.durable.clone(), next };
         inner.writer.write(ops, done);
         Ok(())
     }
@@ -170,12 +171,14 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
 
     async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {
         self.wait_for_replica(upto).await?;
+
         let inner = &*self.inner;
         {
             let mut state = inner.state.lock();
             if state.purged >= Some(upto) && state.last >= Some(upto) {
                 return Ok(());
             }
+
             state.purged = state.purged.max(Some(upto));
             state.trim_recent(0, upto.index + 1);
             // Keep one size sample at or before the purge point, as the baseline for byte counts.
@@ -188,6 +191,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 state.recent_bytes = 0;
             }
         }
+
         let ops = [
             Op::Put {
                 group: inner.group,

@@ -141,6 +141,7 @@ async fn beside_signals(
     let load = Load::start(server.client()?, plan);
     let calm = Instant::now();
     sleep(CALM).await;
+
     let start = Instant::now();
     let mut lateness = Duration::ZERO;
     tokio::select! {
@@ -150,6 +151,7 @@ async fn beside_signals(
     let end = Instant::now();
     let books = load.finish().await?;
     ensure!(books.failed.is_empty(), "{:?}", books.failed);
+
     let p50 = |from: Instant, to: Instant| {
         let acks = books.between(from, to);
         median(acks.map(|ack| (ack.at - ack.due).as_secs_f64()))

@@ -17,6 +17,7 @@ pub(super) async fn writes_per_second(rounds: u32) -> Result<Option<f64>> {
     let address = TcpListener::bind(Addresses::free().grpc).await?.local_addr()?;
     let host = address.ip().to_string();
     let port = address.port().to_string();
+
     let started = Command::new("redis-server")
         .args(["--bind", &host, "--port", &port, "--save", ""])
         .args(["--appendonly", "yes", "--appendfsync", "always"])
@@ -32,6 +33,7 @@ pub(super) async fn writes_per_second(rounds: u32) -> Result<Option<f64>> {
         Ok(TcpStream::connect(address).await.ok())
     })
     .await?;
+
     let mut rates = Vec::new();
     for _ in 0..rounds {
         let mut benchmark = Command::new("redis-benchmark");

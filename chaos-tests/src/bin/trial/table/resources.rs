@@ -51,6 +51,7 @@ pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result
     };
     let mut subjects = try_join_all(args.builds().into_iter().map(&fill)).await?;
     let bytes: Vec<f64> = subjects.iter().map(|(_, bytes)| *bytes).collect();
+
     // The restarted nodes run one at a time, so that neither competes with the other's background
     // work.
     let last = nodes - 1;
@@ -66,6 +67,7 @@ pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result
             subject.cluster.kill(last)?;
         }
     }
+
     let size = size(nodes);
     let what = format!("{size}, {count} idle executions: bytes of a node's memory for each");
     page.row(&what, &bytes, Target::NO_WORSE)?;

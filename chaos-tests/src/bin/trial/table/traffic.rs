@@ -54,6 +54,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
         making: args.lead,
         cluster: args.cluster,
     };
+
     let job = async |setup| {
         let subject = Subject::plain(nodes, setup).await?;
         let create = async |when: &str| {
@@ -70,6 +71,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
             p99.as_secs_f64() * 1e3,
         ])
     };
+
     let [seconds, rate, p50, p99] = args.alternate(job).await?;
     let size = size(nodes);
     let what = format!("{size}, {rows} timers due together: seconds until all have fired");
@@ -91,6 +93,7 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
     let [other @ .., (_, plain), (_, key), (_, link), (_, token)] = measured.as_slice() else {
         bail!("a configuration is missing");
     };
+
     let costs: Vec<f64> = [plain]
         .into_iter()
         .chain(other.iter().map(|(_, costs)| costs))
@@ -98,6 +101,7 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
         .collect();
     let what = "Unary, without linking or a token: µs of CPU per signal";
     page.row(what, &costs, Target::None)?;
+
     for (what, costs, target) in [
         ("linking on", key, Target::None),
         ("a linked identifier", link, Target::AtMost(1.5)),

@@ -57,6 +57,7 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
         .iter()
         .flat_map(|part| &part.events)
         .any(|event| matches!(event.what, EventKind::Started { .. }));
+
     match &decision.cause {
         Cause::Signal(signal) if is_internal(&signal.r#type) => {
             let audience = notice_of(&signal.r#type);
@@ -168,6 +169,7 @@ impl Simulation {
                 }
                 let entries: Vec<Entry> =
                     decisions.iter().filter_map(|d| entry(d, catalog)).collect();
+
                 let raised = entries.iter().filter(|e| matches!(e, Entry::Raised(_)));
                 for (what, count) in [
                     ("notice or date", raised.count() as u64),
@@ -179,6 +181,7 @@ impl Simulation {
                 all.insert(record.customer.key.clone(), (record, entries));
             }
         }
+
         let mut people: BTreeMap<&Identifier, Person> = BTreeMap::new();
         for (record, entries) in all.values() {
             let next = |record: &&CustomerState| Some(&all.get(record.pointer()?)?.0);
@@ -190,6 +193,7 @@ impl Simulation {
             });
             person.timelines.push(entries.clone());
         }
+
         let state = catalog.state();
         let last = |definition: &Definition| {
             let saved = state.audiences.get(WORKSPACE, definition.name)?;

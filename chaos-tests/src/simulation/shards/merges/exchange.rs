@@ -126,6 +126,7 @@ impl Exchange {
             // The caller may be gone.
             Box::pin(handled.map(move |result| drop(replies.send(result.filter(|_| !is_lost)))))
         });
+
         let post = |longest: u64| {
             let mut transit = self.transit.lock();
             let request = Request {
@@ -143,6 +144,7 @@ impl Exchange {
             post(DELAY);
         }
         drop(handle);
+
         let (tx, reply) = oneshot::channel::<Option<T>>();
         let mut tx = Some(tx);
         self.callers.lock().push(Box::new(move || {

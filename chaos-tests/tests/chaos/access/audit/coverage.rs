@@ -43,6 +43,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
     // This node forwards catalog changes, and some commands, to the other.
     let server = guarded.cluster.node(1);
     let admin = guarded::connect(&server.url(), &guarded.root)?;
+
     let mut values = BTreeMap::from([
         ("{dir}".to_owned(), DIRECTORY.to_owned()),
         ("{scratch}".to_owned(), server.scratch().display().to_string()),
@@ -59,6 +60,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
             silent.extend(line.split(' '));
             continue;
         }
+
         let (line, capture) = line.split_once(" > ").unwrap_or((line, ""));
         let line =
             values.iter().fold(line.to_owned(), |line, (name, value)| line.replace(name, value));
@@ -67,6 +69,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
             values.insert("{token}".to_owned(), line);
             continue;
         }
+
         let (name, pointer) = capture.split_once('=').unwrap_or_default();
         let captured = until(&line, WHOLE, async || {
             let output = perform(server, &token, &line).await?;
@@ -76,13 +79,14 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
                 json.pointer(pointer).map(|v| v.as_str().map_or(v.to_string(), str::to_owned));
             ensure!(found.is_some() || operation == "wait", "{line}: no {pointer} in {json}");
             Ok(found)
-        });
-        let captured = captured.await?;
+        })
+        .await?;
         // If the captured value is a link, keep only the code at its end.
         let captured = captured.rsplit(['#', '=', '/']).next().unwrap_or_default();
         if !name.is_empty() {
             values.insert(format!("{{{name}}}"), captured.to_owned());
         }
+
         if operation.contains('.') {
             *expected.entry(operation).or_insert(0) += 1;
         }
@@ -99,6 +103,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         }
     }
     ensure!(missing.is_empty(), "too few rows for {missing:?}");
+
     let failed_login =
         all.iter().any(|row| row.operation == "People.Login" && row.outcome == "unauthenticated");
     ensure!(failed_login, "the failed login has no row");

@@ -109,8 +109,7 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn history_that_expired_undelivered_is_reported() -> Result<()> {
-    let setup = Setup { shards: 1, ..Setup::default() };
-    let setup = setup
+    let setup = Setup { shards: 1, ..Setup::default() }
         .many_checkpoints()
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
         .env("SOJOURN_RETENTION__ENDED", "3s");

@@ -76,6 +76,7 @@ async fn sell(client: &Client) -> Result<Vec<Sale>> {
                 cents: 1_000 + n * n * 37 % 9_000,
                 day,
             };
+
             let kind = if sale.is_refund { "refunded" } else { "paid" };
             let time = day.at(hour, minute, 0, 0).in_tz(ZONE)?.timestamp();
             let data = json!({ "plan": plan, "amount": f64::from(sale.cents) / 100.0 });
@@ -291,6 +292,7 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
     let server = start_on_kept("586e3ea5").await?;
     let client = server.client()?;
     client.put_dashboard(super::SALES, None, "test").await?;
+
     for keys in [
         "compare: year",
         "compare: null",
@@ -317,6 +319,7 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
         let refusal = client.put_dashboard(&text, None, "test").await.err();
         says(&refusal.context(keys)?.to_string(), "feature level 9")?;
     }
+
     for keys in
         ["exclude: []", "cards: [{ title: T, type: number, filter: { vars: { a: { not: b } } } }]"]
     {

@@ -67,6 +67,7 @@ cards:
 async fn fill(client: &Client) -> Result<()> {
     client.publish_paths(PATHS, "", "test").await?;
     publish(client, ORDER).await?;
+
     let paid = |amount: Value, currency: &str| json!({ "amount": amount, "currency": currency });
     let from = |source: &str| json!({ "source": source });
     let events = [
@@ -83,12 +84,14 @@ async fn fill(client: &Client) -> Result<()> {
         ("dov", "visit", "04-02T10:00", from("ads")),
         ("dov", "left", "04-03T10:00", json!({})),
     ];
+
     for (who, kind, time, data) in events {
         let country = if who == "ada" { "NO" } else { "NL" };
         let kind = format!("store.{kind}");
         let id = format!("{who}{time}");
-        let event = signal(&kind, &customer(who), &id).data(&data)?;
-        let event = event.attributes(&json!({ "country": country }))?;
+        let event = signal(&kind, &customer(who), &id)
+            .data(&data)?
+            .attributes(&json!({ "country": country }))?;
         send(client, event.time(format!("2021-{time}Z").parse()?)).await?;
     }
     Ok(())
@@ -111,6 +114,7 @@ async fn run(
         ..Default::default()
     };
     let result = client.run_dashboard(request).await?;
+
     for card in &result.cards {
         ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
         let (requests, counts): (Vec<_>, Vec<_>) = links(card)?.into_iter().unzip();
@@ -136,6 +140,7 @@ fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
         (_, "Stages" | "Lost") => source.journey = "parcel".to_owned(),
         _ => source.definition = "store".to_owned(),
     }
+
     let mut cells: Vec<(&CardCell, &String)> = Vec::new();
     for cell in card.rows.iter().flat_map(|row| &row.cells) {
         cells.push((cell, &card.config));
@@ -143,6 +148,7 @@ fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
         let earlier = card.comparison.as_ref().map(|one| &one.config);
         cells.extend(cell.previous.as_deref().zip(earlier));
     }
+
     let mut links = Vec::new();
     for (cell, shared) in cells {
         for records in cell.records.iter().chain(&cell.base) {
@@ -167,6 +173,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     fill(client).await?;
     let result = run(client, STORE, &[]).await?;
     let cards = &result.cards;
+
     let expected: [&[&str]; 14] = [
         &["JPY: 16,000", "EUR: 210", "All: 16,210"],
         &["2021-02: 75", "2021-03: 40", "All: 95"],
@@ -199,6 +206,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
         }
         assert_eq!(found, expected, "{}", card.title);
     }
+
     let warnings = cards[0].warnings.join("\n");
     says(&warnings, "1 event has no value")?;
     says(&warnings, "1 event has a value of \"amount\" that is not a number")?;
@@ -216,6 +224,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     assert_eq!(rows(&dutch.cards[0]), ["EUR: 150", "All: 150"]);
     // The card's own `where` applies in addition to the dashboard's filter.
     assert_eq!(rows(&dutch.cards[3]), ["All: 0"]);
+
     let two = [("Source", "mail"), ("Source", "search")];
     let cards = run(client, STORE, &two).await?.cards;
     assert_eq!(rows(&cards[4])[2], "All: 2, 1, 50%, 1");
@@ -231,6 +240,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     let unknown = ["dashboard", "run", "store", "--filter", "Plan=pro"];
     let printed = shop.server.commands().ends(1, &unknown).await?;
     says(&printed, "use one of Country, Source")?;
+
     let to = "store@example.org";
     shop.run(&["dashboard", "send", "store", "--to", to, "--filter", "Country=NO"]).await?;
     let body = shop.relay.got().last().context("no email")?.part("text/plain");

@@ -160,6 +160,7 @@ fn ordinary_columns_are_not_consent() {
             "{file}"
         );
     }
+
     let visits = people(
         "mobile,bounce,page,Accepts Marketing",
         "false,true,unsubscribe,|true,false,home,yes",
@@ -251,12 +252,14 @@ fn an_unclear_column_raises_a_question_that_can_be_answered() {
         );
         assert_eq!(enrolment(&file, &[format!("{heading}=ignore")]), Ok(String::new()));
     }
+
     for (answer, expected) in [("Flog=opt-out", "matches no column"), ("Flag=yes", "is not valid")]
     {
         for result in all(&people("Flag", "0|1"), &[answer.to_owned()]) {
             assert!(result.as_ref().is_err_and(|why| why.contains(expected)), "{result:?}");
         }
     }
+
     let without_numbers = people("SMS opt-out", "no|yes");
     for result in [suppression(&without_numbers, &[]), signals(&without_numbers, &[])] {
         assert!(
@@ -284,14 +287,17 @@ fn suppression_files_can_hold_phone_numbers() {
             .map(|all| Vec::from_iter(all.into_iter().map(|(address, _)| address)).join("|"));
         assert_eq!(found.as_deref(), Ok(expected), "{file}");
     }
+
     let damaged = entries("phone\r\n\r\n1.50056E+10\r\n", &[]).expect("a readable file");
     assert!(damaged[0].0 == "3" && damaged[0].1.contains("spreadsheet has rounded"), "{damaged:?}");
+
     let both = entries(&people("Unsubscribed,CLEAN_TIME", "yes,2026-01-05"), &[])
         .expect("a readable file");
     assert_eq!(
         Vec::from_iter(both.iter().map(|(_, reason)| reason)),
         ["Unsubscribed", "HardBounce"]
     );
+
     let shifted = entries(&people("Name,Unsubscribed", "Lee,,yes"), &[]);
     assert!(shifted.is_err_and(|why| why.contains("line 2 has more columns")));
 }

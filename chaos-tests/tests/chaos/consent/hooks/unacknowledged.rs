@@ -38,9 +38,10 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     let client = server.client()?;
     let patience = Duration::from_secs(30);
     for name in ["ann", "bo"] {
-        let joined = Signal::new("crm.joined").source("test");
-        let joined = joined.customer("email", format!("{name}@example.org"));
-        let joined = joined.customer("crm_id", name);
+        let joined = Signal::new("crm.joined")
+            .source("test")
+            .customer("email", format!("{name}@example.org"))
+            .customer("crm_id", name);
         send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
     }
 
@@ -125,9 +126,10 @@ suppress: [{ channel: phone, reason: body.sms }]
     };
 
     // The sender uses the contact's ID for every event, and does not retry the first.
-    let joined = Signal::new("crm.joined").source("test");
-    let joined = joined.customer("email", "ann@example.org");
-    let joined = joined.customer("crm_id", "ann");
+    let joined = Signal::new("crm.joined")
+        .source("test")
+        .customer("email", "ann@example.org")
+        .customer("crm_id", "ann");
     send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
     let event =
         |plan| json!([{ "event": "ann", "id": "ann", "why": "unsubscribed", "plan": plan }]);

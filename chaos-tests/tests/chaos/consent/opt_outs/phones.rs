@@ -23,6 +23,7 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
     let client = &bench.client;
     bench.endpoint(&api.url, API, "").await?;
     publish(client, TEXT).await?;
+
     let signal = |kind| Signal::new(kind).source("shop").customer("id", "ann");
     let expect = async |is_sent: bool, recipients: Value| {
         for to in recipients.as_array().into_iter().flatten() {
@@ -34,6 +35,7 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
         }
         Ok(())
     };
+
     for entry in ["+15005550101", "07700-900123", "whatsapp:0031612345678"] {
         bench.run(0, &format!("suppression add {entry} --reason unsubscribed")).await?;
     }

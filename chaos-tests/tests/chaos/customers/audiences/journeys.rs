@@ -80,6 +80,7 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     set_plan(&client, "bob", "team").await?;
     ensure!(put(&server, "paying", PRO).await? == 1);
     publish(&client, &greeting("paying", 10)).await?;
+
     let wider = "customer.plan in [\"pro\", \"team\"] || happened(shop.paid, 30d)";
     ensure!(put(&server, "paying", wider).await? == 2);
     let imported = event("shop.paid", "cem").time(days_ago(3)?);
@@ -88,6 +89,7 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     // Only Eve's live signal should start the journey. It comes last, so any wrong entry for the
     // others would have happened before hers.
     send(&client, event("shop.paid", "eve")).await?;
+
     let all = ["id=ann", "id=bob", "id=cem", "id=dee", "id=eve"];
     has_members(&cli, "paying", &all).await?;
     has_greeted(&cli, 1).await?;
@@ -196,6 +198,7 @@ async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<(
     let undecided = format!("{PRO} && customer.cart == \"full\"");
     put(&server, "undecided", &undecided).await?;
     publish(&client, &greeting("undecided", 100)).await?;
+
     for n in 100..=120 {
         let known = format!("crm={n}");
         let visitor = format!("visitor={n}");
@@ -211,6 +214,7 @@ async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<(
             send(&client, synced).await?;
         }
     }
+
     has_members(&cli, "undecided", &["crm=120"]).await?;
     has_greeted(&cli, 1).await?;
     ensure!(count(&cli, "--journey greeting --customer crm=120").await? == 1);

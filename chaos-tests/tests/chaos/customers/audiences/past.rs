@@ -115,11 +115,13 @@ async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
     let client = server.client()?;
     let cli = server.commands();
     cli.ends(0, &words("identity put id device")).await?;
+
     let ordered = days_ago(20)?;
     let viewed = days_ago(10)?;
     for (identifier, name) in [("id", "ann"), ("device", "bo")] {
-        let order = signal("shop.order", &Identifier::new(identifier, name), "order");
-        let order = order.time(ordered).data(&json!({ "total": 200 }))?;
+        let order = signal("shop.order", &Identifier::new(identifier, name), "order")
+            .time(ordered)
+            .data(&json!({ "total": 200 }))?;
         send(&client, order.attributes(&json!({ "name": name }))?).await?;
         let mut views = String::new();
         for n in 0..4_200 {
@@ -128,8 +130,10 @@ async fn signals_count_after_the_trace_has_dropped_them() -> Result<()> {
         import(&server, identifier, &views).await?;
     }
     send(&client, event("web.opened", "bo").customer("device", "bo")).await?;
+
     let busy = "happened(shop.order) && count(web.viewed, 90d) == 4200";
     ensure!(put(&server, "busy", busy).await? == 2);
+
     publish(&client, LAPSING).await?;
     for name in ["ann", "bo"] {
         import(&server, "id", &format!("s,web.signup,{},{name},0\n", days_ago(70)?)).await?;

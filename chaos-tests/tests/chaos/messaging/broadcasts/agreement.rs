@@ -53,6 +53,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     let cli = &world.cli;
     let relay = &world.shop.relay;
     client.put_contact_policy(POLICY, "ann").await?;
+
     for n in 0..MEMBERS {
         world.add(n).await?;
     }
@@ -66,9 +67,11 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     for &n in &merged[..8] {
         world.merge(n).await?;
     }
+
     let send = format!("{SEND} --topic letters");
     let review = cli.json(&words(&send)).await?;
     let asked_before = relay.asked().len();
+
     run(cli, 0, "sending pause --reason test").await?;
     run(cli, 0, &format!("{send} --at-most {MEMBERS}")).await?;
     super::until_news(client, "all have entered", |_, counts| counts.entered == 22).await?;
@@ -77,6 +80,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     }
     run(cli, 0, "sending resume").await?;
     sent(client).await?;
+
     let offered = relay.asked().len() - asked_before;
     let mut accepted = world.relayed("News");
     ensure!(accepted == of(&[&all[8..]]), "{accepted:?}");
@@ -90,6 +94,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         world.react(clicked[at], true).await?;
         world.react(unsubscribed[at], false).await?;
     }
+
     let mut expected = [
         accepted.clone(),
         of(&[opted_out, left_topic, capped]),
@@ -122,6 +127,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         accepted.retain(|to| *to != address(n));
     }
     expected[0].clone_from(&accepted);
+
     let export = world.rows("export messages --journey broadcast.news --page-size 7").await?;
     for (result, expected) in RESULTS.iter().zip(&expected) {
         let listed = world.rows(&format!("broadcast recipients news --only {result}")).await?;
@@ -136,6 +142,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
             "{listed:?}"
         );
     }
+
     let news = "signal.data.journey == 'broadcast.news'";
     for (name, when, expected) in [
         ("got_news", format!("happened(email.sent, {news})"), accepted.clone()),
@@ -150,6 +157,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         world.save(name, &when).await?;
         world.has_members(name, &expected).await?;
     }
+
     let card = world.card("news").await?;
     let count = accepted.len() as f64;
     for (name, expected) in [
@@ -173,6 +181,7 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
     let world = World::start().await?;
     let cli = &world.cli;
     world.shop.client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
+
     // The second email raises `email.sent`, and must not count twice in an audience that is saved
     // later.
     for (n, keys) in [(0, ""), (1, "common_signals: true")] {
@@ -184,6 +193,7 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
     let both = [address(0), address(1)];
     world.has_members("once0", &both).await?;
     world.has_members("once1", &both).await?;
+
     for command in [
         "customer unsubscribe visitor=m0 --topic letters",
         "customer unsubscribe visitor=m0",
@@ -193,6 +203,7 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
     ] {
         run(cli, 0, command).await?;
     }
+
     for (kind, pointer, expected) in [
         ("message.bounced", "/customer/value", "m0 m1"),
         ("execution.ended", "/customer/value", "m1"),

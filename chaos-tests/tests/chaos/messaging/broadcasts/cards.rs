@@ -40,6 +40,7 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
         if is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
+
         // The second broadcast archives the runs of the first, and the second purchase causes a
         // merge.
         for (name, buyer, amount) in
@@ -57,6 +58,7 @@ async fn a_card_counts_broadcasts_whenever_it_was_saved() -> Result<()> {
         if !is_early {
             client.put_dashboard(&text, None, "ann").await?;
         }
+
         let found = figures(client, "mail").await?;
         let expected = json!([[3.0, 30.0], [3.0, 5.0], [6.0, 35.0], [1.0, 1.0]]);
         ensure!(found == expected, "saved early: {is_early}: {found}");

@@ -44,6 +44,7 @@ async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -
     // One customer shares an excluded member's address, and one has none.
     set(client, "crm=1", json!({ "plan": "free", "email": address(0) })).await?;
     set(client, "crm=2", json!({ "plan": "free" })).await?;
+
     let send = "broadcast send news --everyone --template news --exclude pro --once-per-address";
     let review = cli.json(&words(send)).await?;
     ensure!(
@@ -52,6 +53,7 @@ async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -
             && review["excluded"][0]["code"] == "excluded",
         "{review}"
     );
+
     for (line, problem) in [
         (format!("{send} --at-most 4"), "has 6 members"),
         (format!("{send} --exclude typo"), "no audience"),
@@ -59,12 +61,14 @@ async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -
     ] {
         says(&run(&cli, 1, &line).await?, problem)?;
     }
+
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{send} --at-most 6")).await?;
     until_news(client, "they have entered", |_, counts| counts.entered == 3).await?;
     says(&run(&cli, 1, "audience delete pro").await?, "news")?;
     let resend = "broadcast send again --resend-of news --at-most 5";
     says(&run(&cli, 1, resend).await?, "has not ended")?;
+
     add_members(client, 2..3).await?;
     run(&cli, 0, "sending resume").await?;
     ensure!(sent(client).await?.skipped == 4);

@@ -67,6 +67,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     // prevents a second entry.
     let once = "journey: once\nreentry: { mode: after_exit }\nentry: [{ on: a.b }]\nstages: [{ stage: done, end: done }]";
     publish(client, once).await?;
+
     run(&cli, 0, "audience enrol pro once --at-most 12 --again --rate 1").await?;
     until("one has entered", WITHIN, async || {
         Ok((client.report("once", None).await?.started > 0).then_some(()))
@@ -75,6 +76,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     run(&cli, 0, "batch pause 1").await?;
     let before = client.report("once", None).await?.started;
     ensure!(before < 12);
+
     for n in 1..12 {
         let line = format!(
             "customer merge email={} --into email=c0@example.org --reason test",
@@ -83,6 +85,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
         run(&cli, 0, &line).await?;
     }
     run(&cli, 0, "batch resume 1 --rate 100").await?;
+
     let counts = client.wait_for_batch(1).await?.counts.context("counts")?;
     ensure!((counts.done, counts.skipped) == (before, 12 - before), "{counts:?}");
     ensure!(client.report("once", None).await?.started == before);
@@ -95,6 +98,7 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
     let admin = guarded.admin()?;
     prepare(&admin, 1).await?;
     publish(&admin, WIN_BACK).await?;
+
     let agent = guarded.token_with("default", &["executions.read", "executions.act"]).await?;
     let send = format!("{SEND} --at 2099-01-01T09:00 --at-most 1");
     guarded.ends(&agent, 0, &words(SEND)).await?;
@@ -103,6 +107,7 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
         says(&guarded.ends(&agent, 1, &words(line)).await?, "journeys.publish")?;
     }
     guarded.ends(&guarded.root, 0, &words(&send)).await?;
+
     // A report on an audience reveals its members.
     for (held, is_allowed) in
         [(&["paths.read"][..], false), (&["paths.read", "executions.read"], true)]
@@ -116,6 +121,7 @@ async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one()
             Err(error) => says(&error.to_string(), "executions.read")?,
         }
     }
+
     guarded.workspace("other").await?;
     let elsewhere = admin.with_workspace("other");
     ensure!(elsewhere.broadcasts().await?.is_empty());

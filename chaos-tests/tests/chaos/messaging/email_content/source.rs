@@ -77,8 +77,8 @@ pub(super) async fn agrees_with_the_counts(
         .await?;
     let mail = relay.got().pop().context("no email")?;
     visit(server, &mail, "GET", "c", "Phone").await?;
-    let unsubscribe = mail.header("List-Unsubscribe");
-    let unsubscribe = unsubscribe
+    let unsubscribe = mail
+        .header("List-Unsubscribe")
         .trim_matches(['<', '>'])
         .replace("localhost", &server.http_address().to_string());
     for _ in 0..2 {

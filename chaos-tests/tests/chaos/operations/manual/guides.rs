@@ -73,16 +73,19 @@ async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
     for name in downloads {
         fs::copy(guides.join(name), reader.directory.path().join(name))?;
     }
+
     let mut blocks = blocks(&page)?.into_iter().peekable();
     ensure!(
         blocks.next().map(|block| block.text) == Some("sojourn dev\n"),
         "{guide} must begin by starting a server"
     );
+
     while let Some(block) = blocks.next() {
         if let Some(name) = block.file_name() {
             fs::write(reader.directory.path().join(name), block.text)?;
             continue;
         }
+
         let script = block.text;
         ensure!(block.language == "sh", "nothing checks:\n{script}");
         match blocks.next_if(|next| next.intro.is_empty() && next.language == "text") {
@@ -122,7 +125,9 @@ impl Block<'_> {
 fn blocks(page: &str) -> Result<Vec<Block<'_>>> {
     let mut parts = page.split("```");
     let mut blocks = Vec::new();
-    while let (Some(intro), Some(fenced)) = (parts.next(), parts.next()) {
+    while let Some(intro) = parts.next()
+        && let Some(fenced) = parts.next()
+    {
         let (language, text) = fenced.split_once('\n').context("a block is empty")?;
         blocks.push(Block { intro: intro.trim(), language, text });
     }

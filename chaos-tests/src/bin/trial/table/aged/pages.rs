@@ -79,9 +79,11 @@ pub(super) async fn dashboards(
         }
         Ok(number(&cards[0]["rows"][0]["cells"][0]["value"]))
     };
+
     let revenue = run("Six cards' first load", SIX_CARDS).await?;
     let expected = company::revenue(customers) as f64;
     ensure!(revenue == expected, "the revenue is {revenue} instead of {expected}");
+
     send(server, company::traffic(customers).take(100)).await?;
     run("Six cards after 100 signals", SIX_CARDS).await?;
     for property in ["event.device", "customer.tier"] {
@@ -89,6 +91,7 @@ pub(super) async fn dashboards(
             format!("{SIX_CARDS}  - {{ title: New, type: bar, metric: events, by: {property} }}\n");
         run(&format!("With another card, by `{property}`"), &text).await?;
     }
+
     let demo = std::fs::read_to_string(binary::workspace().join(DEMO_DASHBOARD))?;
     run("The first load of the demo's dashboard", &demo).await?;
     Ok(())

@@ -72,6 +72,7 @@ impl World {
             .env("SOJOURN_EMAIL__TRACKING", "true")
             .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
         let (shop, cli) = shop(tracked, 0).await?;
+
         let events = Arc::<parking_lot::Mutex<Vec<Value>>>::default();
         let kept = events.clone();
         let sink = MockApi::start(move |request| {
@@ -83,10 +84,12 @@ impl World {
                 }
             }
             (200, Value::Null)
-        });
-        let sink = sink.await?;
+        })
+        .await?;
+
         link_identifiers(&shop.client).await?;
         publish(&shop.client, WELCOME).await?;
+
         run(&cli, 0, &format!("endpoint put sink --url {}", sink.url)).await?;
         run(&cli, 0, "stream put plain --endpoint sink").await?;
         let messages = RESULTS.map(|result| format!("--type message.{result}")).join(" ");
