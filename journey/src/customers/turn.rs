@@ -14,6 +14,7 @@ mod changes;
 mod context;
 mod entries;
 mod execution;
+pub mod future_consent;
 mod input;
 mod replay;
 
@@ -23,7 +24,7 @@ pub use execution::{Decided, MigrationTarget, Question, decide};
 pub use input::{Delivery, ExecutionKey, Input};
 pub use replay::{Overdue, Replay};
 
-use crate::customers::audience::Audiences;
+use crate::customers::audience::{Audiences, Memberships};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, Enrolment, Obstacle, PlanPart, late, plan_capped};
 use crate::customers::waiting::EntryChange;
@@ -61,6 +62,11 @@ pub struct Turn {
     /// For [`Input::Release`], the execution's state before the turn, which still has the signal
     /// being released.
     released: Option<Arc<Execution>>,
+    /// The record that the plan was made with, if its consent has been [redated](future_consent)
+    /// since.
+    before_redating: Option<Arc<Customer>>,
+    /// The memberships to store instead of those that the executions see.
+    memberships_to_restore: Option<Memberships>,
 }
 
 enum Purpose {
@@ -160,14 +166,20 @@ fn signal(
     }
     let recalled = recalled.map_or_else(|| context.recall(&mut changes.customer), Ok)?;
     changes.change.activity.merge(&recalled);
-    let left_out = changes.change.left_out.iter();
-    changes.notes = left_out
+    changes.notes = changes
+        .change
+        .left_out
+        .iter()
         .map(|name| format!("`{name}` was left out: the customer record has no room for it"))
         .chain(crate::customers::contact::remarks(record.as_deref(), signal, moment.occurred))
         .chain(linking_notes)
         .collect();
+
     let mut turn = Turn::new(Purpose::Signal, changes, plan.parts);
     turn.touched = plan.touched.into_iter();
+    if let Some(clock) = context.clock {
+        turn.before_redating = future_consent::date_new_consent(&mut turn.changes, clock);
+    }
     Ok(Prepared::Ask(turn))
 }
 
@@ -241,6 +253,8 @@ impl Turn {
             is_touching: false,
             assigned: None,
             released: None,
+            before_redating: None,
+            memberships_to_restore: None,
         }
     }
 
@@ -265,6 +279,11 @@ impl Turn {
     /// The planned executions that [`Turn::next_question`] has not reached yet.
     pub fn planned(&self) -> &[PlanPart] {
         self.planned.as_slice()
+    }
+
+    /// The customer record that the plan was made with.
+    pub fn planned_customer(&self) -> &Arc<Customer> {
+        self.before_redating.as_ref().unwrap_or(&self.changes.customer)
     }
 
     /// The customer record to pass to [`decide`] for the current [`Question`].
@@ -307,21 +326,27 @@ impl Turn {
     /// older entry signal arriving [late] cannot restart the journey.
     fn note_endings(&mut self, catalog: &dyn Catalog, input: Input<'_>) {
         let changes = &self.changes;
-        let endings = changes.parts.iter().filter_map(|part| {
-            let events = || part.events.iter().map(|event| &event.what);
-            events().find(|what| matches!(what, EventKind::Ended { .. }))?;
-            let taken = self
-                .released
-                .as_ref()
-                .filter(|_| events().any(|what| matches!(what, EventKind::SignalTaken)));
-            let signal = input.signal().or_else(|| {
-                taken.and_then(|run| run.waiting.first().filter(|s| !run.is_untimed(s)))
-            })?;
-            let (_, live) = catalog.entering(&part.journey, &changes.customer.key)?;
-            let time = late::ending(&live, signal)?.min(changes.moment.at);
-            Some((ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run), time))
-        });
-        let endings = endings.collect();
+        let endings = changes
+            .parts
+            .iter()
+            .filter_map(|part| {
+                let events = || part.events.iter().map(|event| &event.what);
+                events().find(|what| matches!(what, EventKind::Ended { .. }))?;
+                let taken = self
+                    .released
+                    .as_ref()
+                    .filter(|_| events().any(|what| matches!(what, EventKind::SignalTaken)));
+                let signal = input.signal().or_else(|| {
+                    taken.and_then(|run| run.waiting.first().filter(|s| !run.is_untimed(s)))
+                })?;
+                let (_, live) = catalog.entering(&part.journey, &changes.customer.key)?;
+                let time = late::ending(&live, signal)?.min(changes.moment.at);
+                Some((
+                    ExecutionKey::new(part.journey.clone(), part.instance.clone(), part.run),
+                    time,
+                ))
+            })
+            .collect();
         self.changes.add_entries(EntryChange { endings, ..EntryChange::default() });
     }
 
@@ -364,6 +389,9 @@ impl Turn {
         }
         for part in &changes.parts {
             part.update_runs(&mut changes.customer);
+        }
+        if let Some(stored) = self.memberships_to_restore {
+            Arc::make_mut(&mut changes.customer).audiences = stored;
         }
         Outcome::Changed(changes)
     }

@@ -190,6 +190,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
                     is_vacant: false,
                 }),
                 moment,
+                clock: None,
                 is_swept: &|| is_swept,
                 activity: Some(&customer.activity),
                 fetched: &Fetched { fill: Some(fill.clone()), ..Fetched::default() },

@@ -1,8 +1,9 @@
 //! The data that a turn reads, and its requests for the data that is slow to fetch.
 
+use super::future_consent::NodeClock;
 use super::{Changes, ExecutionKey, Input, Outcome};
 use crate::customers::activity::{ActiveTimes, Activity, Times};
-use crate::customers::audience::Fill;
+use crate::customers::audience::{Fill, Memberships};
 use crate::customers::customer::Customer;
 use crate::customers::plan::{Catalog, PlanPart};
 use crate::data::identifier::ExecutionId;
@@ -23,6 +24,8 @@ pub struct Context<'a> {
     pub record: Option<Record<'a>>,
     /// The time and the feature level.
     pub moment: Moment,
+    /// The node's clock; `None` if `moment` cannot be wrong, as in a simulation.
+    pub clock: Option<&'a dyn NodeClock>,
     /// Whether the background sweep has applied the current audience definitions to every record in
     /// the shard.
     pub is_swept: &'a dyn Fn() -> bool,
@@ -157,6 +160,13 @@ impl Context<'_> {
         };
         memberships.due().is_some_and(|due| due <= self.moment.at)
             || (!audiences.is_current(record.customer) && needs_stamp())
+    }
+
+    /// The stored memberships, if the turn's own come from partial history and must not replace
+    /// them. The audience sweep recomputes them later.
+    pub(super) fn memberships_to_restore(&self, input: Input<'_>) -> Option<Memberships> {
+        let is_partial = input.accepts_partial_history() && self.fetched.fill.as_ref()?.is_partial;
+        self.record.filter(|_| is_partial).map(|record| record.customer.audiences.clone())
     }
 
     /// Saves the customer if their memberships differ from the stored ones. Used for turns that

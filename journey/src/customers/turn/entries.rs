@@ -73,8 +73,9 @@ pub(super) fn set_aside(
         let customer = &changes.customer;
         // Half of the queue is reserved for signals that move a run, so that page views and cart
         // updates cannot crowd out an order.
-        let live = context.catalog.entering(&journey, context.key);
-        let live = live
+        let live = context
+            .catalog
+            .entering(&journey, context.key)
             .map(|(_, live)| live)
             .filter(|live| live.starts_on(&signal.kind) || live.names(&signal.kind));
         let is_named = live.is_some();

@@ -136,6 +136,7 @@ pub(super) fn prepare(
     let mut turn = Turn::new(purpose, changes, vec![part]);
     turn.assigned = with_times;
     turn.released = released;
+    turn.memberships_to_restore = context.memberships_to_restore(input);
     Ok(Prepared::Ask(turn))
 }
 
@@ -184,9 +185,11 @@ pub fn decide(
             events.iter().for_each(|e| evolve(Arc::make_mut(state), e));
         } else {
             let input = input.map_or(rules::Input::Customer, Input::for_execution);
-            let decided = rules::decide_and_evolve(compiled, state, customer, input, moment)?;
-            if !decided.0.is_empty() {
-                (events, *state) = (decided.0, Arc::new(decided.1));
+            let (new_events, evolved) =
+                rules::decide_and_evolve(compiled, state, customer, input, moment)?;
+            if !new_events.is_empty() {
+                events = new_events;
+                *state = Arc::new(evolved);
             }
         }
     }

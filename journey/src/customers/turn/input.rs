@@ -91,6 +91,12 @@ impl<'a> Input<'a> {
         }
     }
 
+    /// Whether the input is decided even if a merged record's history is unavailable. An action's
+    /// result cannot wait for that, because rejecting it would repeat the action.
+    pub fn accepts_partial_history(self) -> bool {
+        matches!(self, Input::ActionResult { .. })
+    }
+
     /// The input as a running execution receives it.
     pub fn for_execution(self) -> decide::Input<'a> {
         match self {
@@ -102,7 +108,7 @@ impl<'a> Input<'a> {
                 decide::Input::ActionResult { action, attempt, result: result.clone() }
             }
             Input::Release(_) => decide::Input::Release,
-            _ => (self.signal()).map_or(decide::Input::Customer, decide::Input::Signal),
+            _ => self.signal().map_or(decide::Input::Customer, decide::Input::Signal),
         }
     }
 }
@@ -146,6 +152,6 @@ impl<'a> Delivery<'a> {
         let PlanPart::Existing { journey, instance, run, .. } = part else {
             return true;
         };
-        (self.only).is_none_or(|only| only.iter().any(|e| e.is_run(journey, instance, *run)))
+        self.only.is_none_or(|only| only.iter().any(|e| e.is_run(journey, instance, *run)))
     }
 }

@@ -108,6 +108,7 @@ impl Simulation<'_> {
                     is_vacant: false,
                 }),
                 moment,
+                clock: None,
                 is_swept: &|| false,
                 activity: activity.as_ref(),
                 fetched: &fetched,
