@@ -119,6 +119,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
         let plan = Config::load(args.config.as_deref(), &Flags::default())
             .map_err(BackupError::Usage)?
             .backup;
+
         let nowhere = || {
             BackupError::Usage("specify the backup location with --to DIR, --to s3://BUCKET/PREFIX, or backup.to in --config FILE".into())
         };
@@ -128,6 +129,7 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
             let credentials = args.credentials.unwrap_or(plan.credentials);
             Archive::open(place, create, credentials, key_file)
         };
+
         match args.command {
             BackupCommand::Now { full, keep_days } => {
                 let is_configured = plan.keep_days != Config::default().backup.keep_days;
@@ -283,6 +285,7 @@ async fn now(archive: &Archive, global: &GlobalOpts, full: bool, retention: Rete
 
 async fn list(archive: &Archive) -> Report {
     let listing = archive.list().await?;
+
     let columns = [
         ("backup", Align::Left),
         ("cluster", Align::Left),
@@ -292,6 +295,7 @@ async fn list(archive: &Archive) -> Report {
         ("trouble", Align::Left),
     ];
     let mut table = Table::new(&columns);
+
     let mut values = Vec::new();
     for id in listing.ids() {
         match archive.manifest(id).await {
@@ -319,6 +323,7 @@ async fn list(archive: &Archive) -> Report {
             Err(error) => return Err(error),
         }
     }
+
     let text = if table.is_empty() {
         format!("there is no backup in {}", archive.name)
     } else {
@@ -332,12 +337,14 @@ async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> R
     let ids = Vec::from_iter(chosen.iter().map(|backup| backup.id.as_str()));
     let own = kept.iter().filter(|backup| backup.cluster == *cluster).count();
     let value = json!({ "cluster": cluster, "deleted": ids, "kept": own });
+
     if ids.is_empty() {
         return Ok((
             format!("no backup of cluster {cluster} has expired; add --all to delete them anyway"),
             value,
         ));
     }
+
     let rest = match kept.len() {
         0 => "no backup at all".to_owned(),
         all => format!("{own} of this cluster and {} of others", all - own),
@@ -347,6 +354,7 @@ async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> R
         archive.name,
         ids.join("\n  ")
     );
+
     if !is_confirmed {
         let active = active_at
             .map(|at| format!("\nmake sure that it has stopped: it last wrote here at {at:.0}"))
@@ -355,6 +363,7 @@ async fn delete(archive: &Archive, deletion: &Deletion, is_confirmed: bool) -> R
             "nothing was deleted; add --yes to delete {list}{active}"
         )));
     }
+
     leftovers::delete(archive, deletion).await?;
     Ok((format!("deleted {list}"), value))
 }
@@ -369,9 +378,11 @@ async fn check(
     if let (None, Some(question)) = (id.or(cluster), backups.ambiguity()) {
         eprintln!("warning: checking the newest backup, but {question}");
     }
+
     let id = backups.select(id, cluster)?.id;
     let manifest = archive.manifest(&id).await?;
     archive.keys.require(&manifest)?;
+
     let mut text = format!(
         "backup {id} is intact: {} objects, {}",
         manifest.objects().count(),
@@ -391,8 +402,10 @@ async fn check(
             archive.get(object).await?;
         }
     }
+
     let log = backups::consent::read::check(archive, &manifest).await?;
     text.extend(report_consent(log.until, &log.gaps).map(|line| format!("\n{line}")));
+
     let mut value = summary(&manifest);
     value["consent_until"] = json!(jiff::Timestamp::from_microsecond(log.until).ok());
     value["consent_gaps"] = json!(log.gaps);

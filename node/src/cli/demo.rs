@@ -26,6 +26,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Runs `demo`.
 pub async fn demo(args: DemoArgs) -> ServerExit {
     let stop = StopSignal::listen();
+
     let configure = |config: &mut Config| {
         config.for_trying();
         if args.open {
@@ -41,6 +42,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
         Ok(temporary) => temporary,
         Err(exit) => return exit,
     };
+
     let local = match Local::start(&config, args.nodes, &stop).await {
         Ok(local) => local,
         Err(exit) => return exit,
@@ -48,6 +50,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
     if let Local::One(node) = &local {
         eprintln!("sojourn demo: gRPC on {}, HTTP on {}", node.grpc, node.http);
     }
+
     let server = local.server();
     let has_relay = config.email.relay.is_some();
     let loading = async {
@@ -63,6 +66,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
             return ServerExit::Done;
         }
     };
+
     let company = match loaded {
         Ok(company) => company,
         Err(why) => {
@@ -71,10 +75,12 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
             return ServerExit::No;
         }
     };
+
     if args.once {
         local.stop().await;
         return ServerExit::Done;
     }
+
     print_next_steps(&local, company.as_ref().map(|_| has_relay));
     let http = local.http();
     let live = async {
@@ -88,6 +94,7 @@ pub async fn demo(args: DemoArgs) -> ServerExit {
         exit = local.until_stopped(&stop) => exit,
         exit = Box::pin(live) => exit,
     };
+
     drop(temporary);
     exit
 }
@@ -106,9 +113,11 @@ async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Optio
     let journeys = client.journeys().await?;
     let contents = seed::contents(&journeys);
     let mut stories = Vec::new();
+
     if journeys.iter().all(|journey| journey.name != "welcome") {
         seed::welcome(&client).await?;
     }
+
     match contents {
         Contents::Empty => {
             eprintln!(
@@ -127,12 +136,14 @@ async fn load(client: Client, customers: usize, has_relay: bool) -> Result<Optio
             "The data directory has journeys of its own, so the sample company was not added."
         ),
     }
+
     let entries = print_summary(&client).await?;
     // Nearly every customer has entered a journey, and many have entered several.
     let next_number = customers.max(entries as usize);
     if has_relay && contents == Contents::Sample {
         seed::suppress(&client, next_number).await?;
     }
+
     Ok((contents != Contents::Other).then_some(Company { client, stories, next_number }))
 }
 

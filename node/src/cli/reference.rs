@@ -133,6 +133,15 @@ fn list<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
 /// Formats one argument as a list item, with its default, environment variable and possible values.
 fn item(arg: &Arg) -> String {
     let help = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
+    // A default that clap cannot know is written at the end of a paragraph.
+    let (help, described) = match help.split_once(" [default") {
+        Some((before, rest)) => {
+            let (default, after) = rest.rsplit_once(']').unwrap_or((rest, ""));
+            (format!("{before}{after}"), default)
+        }
+        None => (help.clone(), ""),
+    };
+
     // The first paragraph is a summary, which has no full stop.
     let help = match help.split_once("\n\n") {
         Some((summary, rest)) => {
@@ -141,28 +150,27 @@ fn item(arg: &Arg) -> String {
         }
         None => help,
     };
-    // A default that clap cannot know is written at the end of the help text.
-    let (help, described) = match help.split_once(" [default") {
-        Some((help, rest)) => (help, rest.trim_end_matches(']')),
-        None => (help.as_str(), ""),
-    };
+
     let short = arg.get_short().map(|short| format!("`-{short}`, "));
-    let mut item = format!("- {}`{arg}`: {}", short.unwrap_or_default(), sentence(help));
+    let mut item = format!("- {}`{arg}`: {}", short.unwrap_or_default(), sentence(&help));
     if !described.is_empty() {
         let _ = write!(item, " Default{}", sentence(described));
     }
+
     let takes_value = arg.get_action().takes_values();
     let defaults: Vec<_> =
         arg.get_default_values().iter().map(|value| value.to_string_lossy()).collect();
     if takes_value && !defaults.is_empty() && !arg.is_hide_default_value_set() {
         let _ = write!(item, " Default: `{}`.", defaults.join(","));
     }
+
     for alias in arg.get_visible_aliases().unwrap_or_default() {
         let _ = write!(item, " Alias: `--{alias}`.");
     }
     if let Some(variable) = arg.get_env().filter(|_| !arg.is_hide_env_set()) {
         let _ = write!(item, " Environment variable: `{}`.", variable.display());
     }
+
     let mut values = arg.get_possible_values();
     values.retain(|value| takes_value && !value.is_hide_set());
     if values.iter().any(|value| value.get_help().is_some()) {
@@ -175,6 +183,7 @@ fn item(arg: &Arg) -> String {
         let names: Vec<&str> = values.iter().map(|value| value.get_name()).collect();
         let _ = write!(item, " Values: `{}`.", names.join("`, `"));
     }
+
     item + "\n"
 }
 

@@ -31,6 +31,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         local_tracking,
         check,
     } = args;
+
     let config = load_with(config.as_deref(), &flags, |config| {
         config.email.inbox = inbox;
         config.email.local_tracking = local_tracking;
@@ -50,6 +51,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         Ok(config) => config,
         Err(exit) => return exit,
     };
+
     if check {
         if let Err(error) = check_listeners(&config) {
             eprintln!("error: {error}");
@@ -66,10 +68,12 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
             }
         };
     }
+
     let node = match start(&config, &stop).await {
         Ok(node) => node,
         Err(exit) => return exit,
     };
+
     // Scripts parse the next two lines, so the timestamp goes in this one.
     tracing::info!(node = node.id, version = env!("CARGO_PKG_VERSION"), "the node has started");
     eprintln!("{GRPC_LABEL}{}{HTTP_LABEL}{}", node.grpc, node.http);
@@ -77,6 +81,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
     if let Some(public) = node.public {
         eprintln!("signal intake and email links on {public}");
     }
+
     service_manager::ready(&format!("Node {} of cluster {}", node.id, node.cluster));
     exit_if_disk_stalls(&node, &config);
     until_stopped(node, &stop, end_with_stdin, Some(&config)).await
@@ -123,6 +128,7 @@ fn check_listeners(config: &Config) -> Result<(), NodeError> {
 /// Runs `dev`.
 pub async fn dev(args: DevArgs) -> ServerExit {
     let stop = StopSignal::listen();
+
     let configure = |config: &mut Config| {
         config.for_trying();
         if args.open {
@@ -137,10 +143,12 @@ pub async fn dev(args: DevArgs) -> ServerExit {
         Ok(temporary) => temporary,
         Err(exit) => return exit,
     };
+
     let local = match Local::start(&config, args.nodes, &stop).await {
         Ok(local) => local,
         Err(exit) => return exit,
     };
+
     if let Local::One(node) = &local {
         eprintln!("sojourn dev: gRPC on {}, HTTP on {}", node.grpc, node.http);
     }
@@ -152,6 +160,7 @@ pub async fn dev(args: DevArgs) -> ServerExit {
         config.data.dir.display(),
         if temporary.is_some() { " (temporary)" } else { "" }
     );
+
     let server = local.server();
     for file in &args.journeys {
         let published = tokio::select! {
@@ -164,6 +173,7 @@ pub async fn dev(args: DevArgs) -> ServerExit {
             return ServerExit::No;
         }
     }
+
     let at = if server.ends_with(":7410") { String::new() } else { format!(" --server {server}") };
     let sample = write_sample_journey();
     match &sample {
@@ -171,6 +181,7 @@ pub async fn dev(args: DevArgs) -> ServerExit {
         Err(error) => eprintln!("\nwarning: cannot write a sample journey to try: {error}"),
     }
     eprintln!("Ctrl-C stops it");
+
     let exit = local.until_stopped(&stop).await;
     drop((temporary, sample));
     exit
@@ -368,6 +379,7 @@ async fn until_stopped(
         () = stop.asked() => {}
         () = end_of_stdin(), if end_with_stdin => {}
     }
+
     eprintln!("{STOPPING}");
     service_manager::stopping();
     tracing::info!("handing over shards and stopping");

@@ -97,6 +97,7 @@ fn folder(config: &Config, number: u16) -> PathBuf {
 fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, String> {
     let program = std::env::current_exe()
         .map_err(|e| format!("cannot find this program's executable: {e}"))?;
+
     let mut command = Command::new(program);
     command
         .args(["serve", "--inbox"])
@@ -122,6 +123,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     if std::env::var_os("SOJOURN_LOG").is_none() {
         command.env("SOJOURN_LOG", "warn,openraft=off,raft_engine=warn");
     }
+
     // Only this process gets Ctrl-C, so that it can stop the nodes in order.
     command.process_group(0);
     let mut child = command
@@ -133,6 +135,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
         .kill_on_drop(true)
         .spawn()
         .map_err(|e| format!("node {number} cannot be started: {e}"))?;
+
     let (sender, addresses) = watch::channel(Addresses::default());
     if let Some(errors) = child.stderr.take() {
         tokio::spawn(async move {
@@ -146,6 +149,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
             }
         });
     }
+
     Ok(Process { number, _alive: child.stdin.take(), child, addresses })
 }
 
@@ -165,6 +169,7 @@ impl Several {
             let addresses = addresses_of(&mut first, until).await?;
             addresses.peer.unwrap_or_default()
         };
+
         let mut processes = vec![first];
         // Start the existing nodes without waiting, because each may need the others for a
         // majority.
@@ -179,6 +184,7 @@ impl Several {
             addresses_of(&mut next, until).await?;
             processes.push(next);
         }
+
         let mut grpc = String::new();
         let mut http = String::new();
         for process in &mut processes {
@@ -195,6 +201,7 @@ impl Several {
                 (grpc, http) = (address, pages);
             }
         }
+
         shared(&grpc, usize::from(count), until).await?;
         Ok(Several { processes, grpc, http })
     }
@@ -280,10 +287,13 @@ async fn shared(grpc: &str, count: usize, until: Instant) -> Result<(), String> 
 }
 
 fn missing(status: &v1::ClusterStatus, count: usize) -> Option<String> {
-    let there = status.nodes.iter().filter(|n| {
-        n.reachable && n.info.as_ref().is_some_and(|i| i.state() == v1::NodeState::Active)
-    });
-    let there = there.count();
+    let there = status
+        .nodes
+        .iter()
+        .filter(|n| {
+            n.reachable && n.info.as_ref().is_some_and(|i| i.state() == v1::NodeState::Active)
+        })
+        .count();
     if there < count {
         return Some(format!("{there} of {count} nodes are active"));
     }

@@ -12,6 +12,7 @@ fn documents() -> Vec<(String, String)> {
     let root = root();
     let mut paths: Vec<PathBuf> = files(&root.join("docs"), &[".md"]);
     paths.push(root.join("README.md"));
+    paths.push(root.join("CHANGELOG.md"));
     paths.push(root.join("ARCHITECTURE.md"));
     paths
         .into_iter()
@@ -67,6 +68,7 @@ fn defined() -> BTreeSet<String> {
         "fn", "struct", "enum", "trait", "mod", "const", "static", "type", "service", "rpc",
         "message",
     ];
+
     for path in files(&root, &[".rs", ".proto"]) {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         for line in text.lines() {
@@ -86,6 +88,7 @@ fn defined() -> BTreeSet<String> {
             names.insert(stem.to_owned());
         }
     }
+
     for path in files(&root, &["Cargo.toml"]) {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         for line in text.lines() {
@@ -96,6 +99,7 @@ fn defined() -> BTreeSet<String> {
         let folder = path.parent().and_then(|p| p.file_name());
         names.extend(folder.and_then(|n| n.to_str()).map(str::to_owned));
     }
+
     names
 }
 
@@ -110,11 +114,12 @@ fn variant(line: &str) -> Option<String> {
 }
 
 #[test]
-fn what_the_architecture_names_is_there() {
+fn every_path_and_identifier_in_the_developer_pages_exists() {
     let pages = ["ARCHITECTURE.md", "docs/develop/extending.md", "docs/develop/invariants.md"];
     let prose = prose(&pages.map(read).concat());
     let root = root();
     let defined = defined();
+
     let mut paths = 0;
     let mut names = 0;
     let mut missing = Vec::new();
@@ -133,6 +138,7 @@ fn what_the_architecture_names_is_there() {
             missing.push(span);
         }
     }
+
     assert!(
         missing.is_empty(),
         "{pages:?} name paths or identifiers that do not exist: {missing:?}"
@@ -141,7 +147,7 @@ fn what_the_architecture_names_is_there() {
 }
 
 #[test]
-fn what_is_not_there_is_found() {
+fn the_documentation_checks_detect_a_name_that_does_not_exist() {
     assert_eq!(identifier("decide::evolve()"), Some(vec!["decide", "evolve"]));
     assert_eq!(identifier("a + b"), None);
     assert!(is_path("journey/src/nowhere.rs") && !is_path("evolve"));
@@ -151,7 +157,7 @@ fn what_is_not_there_is_found() {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_in_the_manual_has_a_target() {
     let root = root();
     let mut missing = Vec::new();
     let mut seen = 0;
@@ -180,7 +186,7 @@ fn every_link_leads_somewhere() {
 /// Every `sojourn …` in a `sh` block is a command line that the binary takes, and the files that it
 /// names are there.
 #[test]
-fn every_command_in_the_documents_can_be_typed() {
+fn every_command_in_the_manual_parses() {
     let root = root();
     let mut wrong = Vec::new();
     let mut seen = 0;
@@ -335,6 +341,7 @@ fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
                 .then_some(text)
         })
         .collect();
+
     let dashboard = read("docs/grafana/sojourn.json").replace('\\', "");
     for (page, text) in [
         ("monitor.md", read("docs/production/monitor.md")),
@@ -347,6 +354,7 @@ fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
             !text.contains("what=") && !text.contains("endpoint="),
             "{page} uses a deprecated family of metrics or its labels"
         );
+
         for metric in metrics {
             let name = metric.trim_end_matches("_bucket").replace("_seconds_count", "_seconds");
             assert!(

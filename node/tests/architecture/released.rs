@@ -62,6 +62,7 @@ fn enumeration(lines: &mut BTreeSet<String>, within: &str, e: &EnumDescriptorPro
 /// The public API, a line for each field, value and call.
 fn api() -> BTreeSet<String> {
     let set = FileDescriptorSet::decode(sojourn_proto::DESCRIPTORS).expect("our own schemas");
+
     let mut lines = BTreeSet::new();
     for file in set.file.iter().filter(|f| f.package() == "sojourn.v1") {
         let package = file.package();
@@ -71,6 +72,7 @@ fn api() -> BTreeSet<String> {
         for e in &file.enum_type {
             enumeration(&mut lines, package, e);
         }
+
         for service in &file.service {
             for call in &service.method {
                 let stream = |streams| if streams { "stream " } else { "" };
@@ -86,6 +88,7 @@ fn api() -> BTreeSet<String> {
             }
         }
     }
+
     lines
 }
 
@@ -106,11 +109,13 @@ fn the_released_commands_and_flags_are_still_there() {
     let mut root = CommandLine::command();
     // so that global flags are known to every command
     root.build();
+
     let mut gone = Vec::new();
     let then = RELEASES.map(|(release, _)| released(release, "commands.txt")).concat();
     for line in then.lines() {
         let (flags, words): (Vec<&str>, Vec<&str>) =
             line.split(' ').partition(|word| word.starts_with("--"));
+
         let mut command = &root;
         for word in &words[1..] {
             match command.find_subcommand(word) {
@@ -118,6 +123,7 @@ fn the_released_commands_and_flags_are_still_there() {
                 None => gone.push(format!("{}: there is no `{word}`", words.join(" "))),
             }
         }
+
         let takes = |flag: &str| {
             command.get_arguments().any(|a| {
                 let aliases = a.get_all_aliases().unwrap_or_default();
@@ -128,6 +134,7 @@ fn the_released_commands_and_flags_are_still_there() {
             gone.push(format!("{} {flag}", words.join(" ")));
         }
     }
+
     assert!(gone.is_empty(), "gone: {gone:#?}");
     assert!(then.lines().count() > 180);
 }

@@ -21,7 +21,7 @@ struct Vector {
 }
 
 #[test]
-fn the_hash_of_a_customer_is_that_of_the_vectors() {
+fn customer_hashes_match_the_published_test_vectors() {
     let file: File =
         serde_json::from_str(&crate::read("proto/vectors/customer-hash.json")).expect("the file");
     assert_eq!(file.vectors.len(), 3, "three vectors");

@@ -1,6 +1,6 @@
 //! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node
 //! was killed, with a checkpoint and a later log, and a backup of it. They are never edited;
-//! [`what_this_version_writes_is_read`] adds one.
+//! [`data_from_this_version_opens_with_the_same_results`] adds one.
 
 mod programs;
 mod running;
@@ -227,10 +227,12 @@ async fn read(place: &Path) -> Result<()> {
     let data = GzDecoder::new(File::open(place.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
     server.again().await?;
+
     let then: serde_json::Value =
         serde_json::from_reader(File::open(place.join("timelines.json"))?)?;
     let now = timelines(&server).await?;
     ensure!(now == then, "{now}");
+
     if let Ok(backup) = File::open(place.join("backup.tar.gz")) {
         let from = server.scratch().join("backups");
         tar::Archive::new(GzDecoder::new(backup)).unpack(&from)?;
@@ -239,28 +241,33 @@ async fn read(place: &Path) -> Result<()> {
         let now = timelines(&new).await?;
         ensure!(now == then, "restored: {now}");
     }
+
     // programs read the same answers and metrics; the oldest folder has none
     if let Ok(then) = File::open(place.join("answers.json")) {
         let then = corrected(serde_json::from_reader(then)?);
         let gone = missing("", &then, &answers(&server).await?);
         ensure!(gone.is_empty(), "{gone:#?}");
     }
+
     // what was acknowledged then is a duplicate when it is sent again
     let client = server.client()?;
     for all in [&FIRST[..], &SECOND[..]] {
         let words = send_all(&client, all).await?;
         ensure!(words.iter().all(|w| *w == "duplicate"), "{words:?}");
     }
+
     // and all go on
     let on = send_all(&client, &[("two", "k.b", "8", r#"{"number": "1"}"#)]).await?;
     ensure!(on == ["moved"], "{on:?}");
     by_hand(&server, "resume").await?;
+
     if place.join("metrics.txt").exists() {
         let then = std::fs::read_to_string(place.join("metrics.txt"))?;
         let now = metrics(&server).await?;
         let gone: Vec<&str> = then.lines().filter(|line| !now.iter().any(|n| n == line)).collect();
         ensure!(gone.is_empty(), "metrics that are gone: {gone:#?}");
     }
+
     server.crash().await
 }
 
@@ -301,7 +308,7 @@ fn pack(folder: &Path, file: &Path) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_earlier_versions_wrote_is_read() -> Result<()> {
+async fn data_from_earlier_releases_opens_with_the_same_results() -> Result<()> {
     let mut kept = 0;
     for entry in std::fs::read_dir(folder())? {
         let place = entry?.path();
@@ -314,7 +321,7 @@ async fn what_earlier_versions_wrote_is_read() -> Result<()> {
 
 /// With `SOJOURN_KEEP=name` the folder stays, for later versions.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_this_version_writes_is_read() -> Result<()> {
+async fn data_from_this_version_opens_with_the_same_results() -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let place = match std::env::var("SOJOURN_KEEP") {
         Ok(name) => folder().join(name),

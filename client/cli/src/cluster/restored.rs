@@ -101,6 +101,7 @@ pub(super) async fn begin(
         // A caller may be allowed to start the restored cluster but not to read its status.
         Err(error) => Some(Err(format!("cannot tell whether opt-outs were lost: {error}"))),
     };
+
     let may_ask =
         consent.is_some() && !args.yes && !args.hold && !output.json() && output.terminal();
     let pause = args.pause_sending || (may_ask && offer_pause(client, output).await);
@@ -117,6 +118,7 @@ pub(super) async fn begin(
         Some(Ok(complete)) if !output.json() => output.talk(complete),
         _ => {}
     }
+
     if args.hold {
         client.cluster_hold(args.by.name()).await?;
     }
@@ -129,6 +131,7 @@ pub(super) async fn begin(
     } else {
         client.cluster_begin_restored(args.by.name()).await?
     };
+
     if output.json() {
         output.value(&serde_json::json!({
             "begun": answer.begun, "repeated": answer.repeated, "consent_warning": consent.and_then(Result::err),
@@ -142,6 +145,7 @@ pub(super) async fn begin(
     } else {
         output.talk("the cluster was already active");
     }
+
     // The caller may lack the permission to read the status.
     if !output.json()
         && let Ok(status) = client.cluster_status().await
@@ -235,10 +239,12 @@ pub(super) async fn release(
         }
         Some(restore) => restore.consent_until.max(restore.at),
     };
+
     let released = client.cluster_release(args.by.name()).await?;
     if released && before.at - stopped_at > LATEST_NOTICE.0 {
         output.talk("warning: any audience notices and date entries that were held for over 24 hours are dropped");
     }
+
     if output.json() {
         output.value(&serde_json::json!({ "released": released }));
         return Ok(());
@@ -256,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_whole_log_needs_a_warning_once_it_is_old() {
+    fn a_complete_consent_log_gets_a_warning_once_it_is_old() {
         let restore = v1::RestoreInfo { consent_until: 60_000_000, ..Default::default() };
         assert!(restored_consent(&restore, 90_000_000).is_ok());
         let warning = restored_consent(&restore, 3_600_000_000).unwrap_err();

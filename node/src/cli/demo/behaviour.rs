@@ -219,6 +219,7 @@ impl Customer {
             "starts": calendar::timestamp(webinar.starts),
             "channel": self.channel.0,
         });
+
         if self.chance(0.85) {
             self.send("crm.contact.invited", details.clone()).imported = is_over;
             if !self.chance(0.52) {
@@ -227,6 +228,7 @@ impl Customer {
             self.wait(5 * MINUTE, 36 * HOUR);
         }
         self.send("webinar.attendee.registered", details).imported = is_over;
+
         self.at = webinar.starts;
         let mut interest = 0.1;
         if self.chance(0.62) {
@@ -235,6 +237,7 @@ impl Customer {
             self.send("webinar.attendee.left", json!({ "minutes": minutes })).scheduled = true;
             interest = 0.42;
         }
+
         if self.chance(interest) {
             self.wait(3 * HOUR, 6 * DAY).event("crm.consultation.booked").scheduled = true;
             if self.chance(0.7) {
@@ -252,6 +255,7 @@ impl Customer {
     fn enquire(&mut self) {
         let details = self.enquiry();
         let viewing_rate = self.channel.1;
+
         if self.chance(0.4) {
             self.send("web.brochure.downloaded", details.clone());
             if !self.chance(0.6) {
@@ -260,12 +264,14 @@ impl Customer {
             self.wait(10 * MINUTE, 8 * DAY);
         }
         self.send("web.enquiry.submitted", details);
+
         if !self.chance(viewing_rate) || !self.view() {
             return;
         }
         if (self.chance(0.25) && !self.view()) || !self.chance(0.55) {
             return;
         }
+
         let price = 5_000 * self.rng.random_range(44..110_u32);
         self.wait(4 * HOUR, 7 * DAY).send("crm.offer.made", json!({ "price": price }));
         self.wait_for_staff(3 * HOUR, 4 * DAY);
@@ -273,12 +279,14 @@ impl Customer {
             self.event("crm.offer.rejected");
             return;
         }
+
         self.event("crm.offer.accepted");
         if self.chance(0.55) {
             let accepted = self.at;
             self.wait(HOUR, 3 * DAY).apply_for_loan();
             self.at = accepted;
         }
+
         if self.chance(0.1) {
             return;
         }
@@ -355,10 +363,12 @@ impl Customer {
         let plan = self.pick(&["Essential", "Essential", "Plus", "Portfolio"]);
         self.at = calendar::office_hours(self.at);
         self.send("crm.deal.won", json!({ "plan": plan }));
+
         if !self.chance(0.93) {
             return;
         }
         self.wait_for_staff(4 * HOUR, 5 * DAY).event("crm.kickoff.completed");
+
         let mut completion = 0.9;
         if self.chance(0.35) {
             let priority = self.pick(&["high", "high", "normal"]);
@@ -366,6 +376,7 @@ impl Customer {
             self.wait_for_staff(2 * HOUR, 3 * DAY).event("support.ticket.solved");
             completion = 0.72;
         }
+
         if !self.chance(completion) {
             if self.chance(0.5) {
                 self.wait(3 * DAY, 15 * DAY).event("billing.subscription.cancelled");

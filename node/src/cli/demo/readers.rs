@@ -27,6 +27,7 @@ pub(super) async fn run(client: &Client, http: &str) {
     // installed one.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
+
     let browser = reqwest::Client::builder()
         .redirect(reqwest::redirect::Policy::none())
         .no_proxy()
@@ -38,6 +39,7 @@ pub(super) async fn run(client: &Client, http: &str) {
         Ok(browser) => browser,
         Err(error) => return tracing::warn!(%error, "sample customers cannot open their email"),
     };
+
     let mut seen = HashSet::new();
     loop {
         if let Ok(inbox) = client.inbox("", INBOX_LIMIT).await {

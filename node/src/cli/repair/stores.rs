@@ -82,6 +82,7 @@ fn read_checkpoint(
         return Ok(());
     };
     let manifest = decode_manifest(&manifest).map_err(|e| e.to_string())?;
+
     for generation in &manifest.generations {
         let mut chunks = 0;
         let mut crc = 0;
@@ -92,6 +93,7 @@ fn read_checkpoint(
                 Ok(())
             })
             .map_err(|e| e.what)?;
+
         if chunks != generation.chunks {
             return Err(format!(
                 "generation {} has {chunks} chunks, expected {}",
@@ -102,6 +104,7 @@ fn read_checkpoint(
             return Err(format!("generation {} does not match its checksum", generation.number));
         }
     }
+
     if let Some(position) = manifest.cover.and_then(|cover| cover.at) {
         covered.insert(group.0, position.index);
     }

@@ -1,7 +1,7 @@
 use crate::cli::several::Addresses;
 
 #[test]
-fn what_a_node_prints_is_understood() {
+fn addresses_are_parsed_from_a_nodes_startup_output() {
     let mut addresses = Addresses::default();
     assert!(addresses.take("sojourn serves gRPC on 127.0.0.1:1 and HTTP on 127.0.0.1:2"));
     assert!(addresses.take("node 3 of cluster ab, for other nodes on 127.0.0.1:4"));
