@@ -25,7 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A request to one specific record, such as a step of a merge.
+/// A request to one specific record, such as a step of a merge, as it travels between nodes.
 pub use sojourn_proto::stored::record_request::Step;
 
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
@@ -124,5 +124,5 @@ async fn ask(
 }
 
 fn input(step: Step) -> Arc<Input> {
-    Arc::new(Input::Link(Box::new(step)))
+    Arc::new(Input::from(step))
 }

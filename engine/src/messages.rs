@@ -14,7 +14,7 @@ pub(crate) use follow::{Follower, decode, may_have_events, replay};
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_to;
 use crate::limits;
-use crate::linking::{Answer, Records, Step};
+use crate::linking::{Answer, Records};
 use crate::request::{CustomerKey, Input, Reply};
 use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
@@ -202,7 +202,7 @@ pub async fn past_of(
         let mut next = Some(0);
         while let Some(from) = next {
             let request = PastRequest { from, ..request.clone() };
-            let input = Arc::new(Input::Link(Box::new(Step::Past(request))));
+            let input = Arc::new(Input::ReadPast(Box::new(request)));
             let record = CustomerKey::new(workspace, key.clone());
             let Reply::Link(Answer::Past(page)) = records.ask(record, input, until).await else {
                 return Err(ReadError::Elsewhere);

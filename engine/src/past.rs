@@ -306,7 +306,7 @@ pub(crate) async fn ask(
 ) -> Result<Answer, ReadError> {
     let records = context.remote.records().ok_or(ReadError::Elsewhere)?;
     let record = CustomerKey::new(workspace, key.clone());
-    let input = Input::Link(Box::new(step));
+    let input = Input::from(step);
     match records.ask(record, Arc::new(input), Instant::now() + limits::DEADLINE).await {
         Reply::Link(answer) => Ok(answer),
         _ => Err(ReadError::Elsewhere),

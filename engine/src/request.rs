@@ -3,19 +3,21 @@
 //! The queues behind a request are unbounded, so callers take a [`Permit`] first.
 
 mod permit;
+mod record;
 mod share;
 
 pub use permit::{InFlight, Permit};
+pub use record::MergeStep;
 pub(crate) use share::Share;
 pub use sojourn_journey::customers::turn::ExecutionKey;
 
 use crate::convert::signal::{Checked, Violation, signal_from};
-use crate::linking::{Answer, Routing, Step};
+use crate::linking::{Answer, Routing};
 use sojourn_journey::customers::turn::{self, Delivery};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::executions::decide::{AttemptResult, Command};
-use sojourn_proto::v1;
+use sojourn_proto::{stored, v1};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
@@ -89,8 +91,6 @@ pub enum Input {
         /// Set by the receiving node if the workspace links the signal's identifiers.
         routing: Option<Box<Routing>>,
     },
-    /// A request of the merge protocol.
-    Link(Box<Step>),
     /// An operator's command.
     Command {
         /// Run 0 means the latest run of this journey and instance.
@@ -118,19 +118,37 @@ pub enum Input {
     },
     /// Processes the next queued input after a hold has ended.
     Release { execution: ExecutionKey },
+    /// Re-evaluates the customer's audiences, because time has passed or the definitions have
+    /// changed.
+    Audiences,
+
+    // Steps that any node can send to one specific record, even if it has been merged.
+    /// A request of the merge protocol.
+    Link(Box<MergeStep>),
+    /// The result of an attempt that started before a merge moved its execution to this record.
+    ForwardedResult(Box<stored::ForwardedResult>),
+    /// Applies a batch's operation to one execution or audience member.
+    BatchItem(stored::BatchItem),
+    /// Replaces the record with a tombstone.
+    Erase(Box<stored::EraseRecord>),
+    /// Drops the identity conflicts that mention an erased customer.
+    ForgetConflicts(Box<stored::ForgetConflicts>),
+    /// Reads a page of the record's signals.
+    ReadPast(Box<stored::PastRequest>),
+    /// Searches the record's history for the original of an imported row.
+    FindFirstCopy(stored::FirstCopyRequest),
+
+    // Housekeeping by the shard's owner.
     /// Evicts a customer who has long been idle, or expires the history of one who is already
     /// evicted.
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
-    /// Re-evaluates the customer's audiences, because time has passed or the definitions have
-    /// changed.
-    Audiences,
     /// Backdates consent that a wrong clock left in the future, and changes no other time.
     BackdateConsent,
     /// Expires old history. The listed executions were merged into another record and have ended
     /// there, so their timelines here can expire too.
-    Expire(Vec<sojourn_journey::data::identifier::ExecutionId>),
+    Expire(Vec<ExecutionId>),
 }
 
 impl Input {
@@ -158,8 +176,7 @@ impl Input {
         Ok((CustomerKey::new(workspace, key), input))
     }
 
-    /// Converts the input for the journey rules. Returns `None` for merge steps and housekeeping,
-    /// which do not run them.
+    /// Converts the input for the journey rules. Returns `None` for record steps and housekeeping.
     pub fn for_turn(&self) -> Option<turn::Input<'_>> {
         Some(match self {
             Input::Signal { signal, sent, routing, .. } => match sent.history() {
@@ -180,6 +197,12 @@ impl Input {
             Input::Release { execution } => turn::Input::Release(execution),
             Input::Audiences => turn::Input::Audiences,
             Input::Link(_)
+            | Input::ForwardedResult(_)
+            | Input::BatchItem(_)
+            | Input::Erase(_)
+            | Input::ForgetConflicts(_)
+            | Input::ReadPast(_)
+            | Input::FindFirstCopy(_)
             | Input::Expire(_)
             | Input::Evict
             | Input::RepairTime
@@ -192,18 +215,18 @@ impl Input {
     /// Whether an external caller is waiting for the reply, which must therefore not be stale.
     pub fn is_from_outside(&self) -> bool {
         match self {
-            Input::Signal { .. } | Input::Command { .. } => true,
+            Input::Signal { .. }
+            | Input::Command { .. }
+            | Input::ForwardedResult(_)
+            | Input::BatchItem(_)
+            | Input::ReadPast(_)
+            | Input::FindFirstCopy(_) => true,
             // Other merge steps need no leadership check, because their answers can never become
             // stale.
-            Input::Link(step) => matches!(
-                **step,
-                Step::Read(_)
-                    | Step::Result(_)
-                    | Step::Batch(_)
-                    | Step::Past(_)
-                    | Step::FirstCopy(_)
-            ),
-            Input::Timer { .. }
+            Input::Link(step) => matches!(**step, MergeStep::Read(_)),
+            Input::Erase(_)
+            | Input::ForgetConflicts(_)
+            | Input::Timer { .. }
             | Input::ActionResult { .. }
             | Input::Release { .. }
             | Input::RepairTime
@@ -218,15 +241,7 @@ impl Input {
     pub fn content(&self) -> u64 {
         match self {
             Input::Signal { content, .. } | Input::Command { content, .. } => *content,
-            Input::Timer { .. }
-            | Input::ActionResult { .. }
-            | Input::Release { .. }
-            | Input::Link(_)
-            | Input::RepairTime
-            | Input::Audiences
-            | Input::BackdateConsent
-            | Input::Expire(_)
-            | Input::Evict => 0,
+            _ => 0,
         }
     }
 }

@@ -5,7 +5,7 @@ use super::commit;
 use super::list::{Entry, List};
 use crate::catalog::View;
 use crate::limits;
-use crate::linking::{Answer, Pauses, Step};
+use crate::linking::{Answer, Pauses};
 use crate::owner::Shard;
 use crate::request::{CustomerKey, Input, Reply, Responder};
 use crate::shard::read;
@@ -221,10 +221,10 @@ async fn send(
     entry: Entry,
     mut at: Instant,
 ) -> Option<BatchVerdict> {
-    let item = Arc::new(Input::Link(Box::new(Step::Batch(stored::BatchItem {
+    let item = Arc::new(Input::BatchItem(stored::BatchItem {
         batch: batch.number,
         execution: entry.execution.to_string(),
-    }))));
+    }));
 
     let mut moved_to = None;
     let mut pauses = Pauses::up_to(LONGEST_PAUSE);

@@ -51,7 +51,7 @@ async fn submit(
     let record =
         CustomerKey { hash: erasure::hash_of(workspace, &key), workspace: workspace.into(), key };
     let (tx, reply) = oneshot::channel();
-    let input = Arc::new(Input::Link(Box::new(step)));
+    let input = Arc::new(Input::from(step));
     if let Err(undelivered) = shard.customers.submit_inner(record, input, Responder::once(tx)) {
         undelivered.responder.give(undelivered.reply);
     }

@@ -247,16 +247,7 @@ pub struct Handed(mpsc::UnboundedReceiver<Event>);
 pub fn bytes_of(input: &Input) -> usize {
     match input {
         Input::Signal { sent, .. } => sent.encoded_len(),
-        Input::Command { .. }
-        | Input::Timer { .. }
-        | Input::ActionResult { .. }
-        | Input::Release { .. }
-        | Input::Link(_)
-        | Input::RepairTime
-        | Input::Audiences
-        | Input::BackdateConsent
-        | Input::Expire(_)
-        | Input::Evict => 0,
+        _ => 0,
     }
 }
 

@@ -14,7 +14,7 @@ use prost::Message;
 use sojourn_engine::audit;
 use sojourn_engine::convert::linking::{answer_from, answer_to, routing_from, routing_to};
 use sojourn_engine::convert::value::{identifier_from, identifier_to};
-use sojourn_engine::linking::{Answer, Routing, Step};
+use sojourn_engine::linking::{Answer, Routing};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
 use sojourn_proto::cluster::records_server::{Records, RecordsServer};
@@ -45,9 +45,9 @@ pub(super) async fn ask(
     record: &CustomerKey,
     input: &Arc<Input>,
 ) -> Result<Answer, Status> {
-    let Input::Link(step) = &**input else {
+    if !input.is_record_step() {
         return Err(Status::internal("the input is not a step"));
-    };
+    }
     // A local owner needs neither the encoding nor the large future of a forwarded call.
     if let Owner::Here(shard) = api.topology.owner(api.shards.of(record.hash)) {
         match ask_here(shard, call, record.clone(), input.clone()).await {
@@ -55,19 +55,19 @@ pub(super) async fn ask(
             answer => return answer,
         }
     }
-    Box::pin(ask_anywhere(api, call, record, step)).await
+    Box::pin(ask_anywhere(api, call, record, input)).await
 }
 
 async fn ask_anywhere(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
-    step: &Step,
+    input: &Input,
 ) -> Result<Answer, Status> {
     let request = RecordRequest {
         workspace: record.workspace.to_string(),
         key: Some(identifier_to(&record.key)),
-        step: Some(step.clone()),
+        step: input.to_record_step(),
         audit: audit::current().map(|operation| operation.row.clone()),
     };
     let answer = at_owner(api, call, &request).await?;
@@ -84,7 +84,7 @@ async fn at_owner(
     };
     let record = CustomerKey::new(&request.workspace, identifier_from(key.clone()));
     let here = |shard| {
-        let input = Arc::new(Input::Link(Box::new(step.clone())));
+        let input = Arc::new(Input::from(step.clone()));
         ask_here(shard, call, record.clone(), input).map_ok(answer_to)
     };
     let shard = api.shards.of(record.hash);
@@ -133,7 +133,9 @@ pub fn routed(
     encoded: Bytes,
 ) -> Result<(CustomerKey, Input), Status> {
     let found = RoutedSignal::decode(encoded).map_err(|error| codec::refuse(&error))?;
-    if let (Some(found), Input::Signal { routing, .. }) = (found.routing, &mut input) {
+    if let Some(found) = found.routing
+        && let Input::Signal { routing, .. } = &mut input
+    {
         let (found, to) = routing_from(found).map_err(|e| Status::internal(e.to_string()))?;
         *routing = Some(Box::new(found));
         record = CustomerKey::new(&record.workspace, to);

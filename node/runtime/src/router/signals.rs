@@ -271,7 +271,7 @@ fn will_be_repeated(reply: &Reply) -> bool {
 
 impl Records for SignalRouter {
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
-        if !matches!(*input, Input::Link(_)) {
+        if !input.is_record_step() {
             return Box::pin(self.deliver(record, input, until));
         }
         Box::pin(async move {

@@ -4,8 +4,8 @@
 use super::exchange::Exchange;
 use futures::future::BoxFuture;
 use sojourn_cluster::{GroupId, NodeId};
-use sojourn_engine::linking::{Records, Step};
-use sojourn_engine::request::{CustomerKey, Input, Reply};
+use sojourn_engine::linking::Records;
+use sojourn_engine::request::{CustomerKey, Input, MergeStep, Reply};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -38,7 +38,8 @@ pub struct Crashing {
 fn crash_after(input: &Input, reply: &Reply) -> Option<&'static str> {
     match (input, reply) {
         (Input::Link(step), Reply::Receipt(_)) => {
-            matches!(&**step, Step::Freeze(freeze) if freeze.claim).then_some("crash after a claim")
+            matches!(&**step, MergeStep::Freeze(freeze) if freeze.claim)
+                .then_some("crash after a claim")
         }
         (Input::Signal { routing, .. }, Reply::Receipt(_)) => {
             let claim = routing.as_ref()?.claim.as_ref();

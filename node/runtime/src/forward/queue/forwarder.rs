@@ -480,16 +480,7 @@ fn frame(item: &Item) -> v1::StreamRequest {
             peer::encode_signal(sent, routing.as_deref(), &item.customer).into()
         }
         // only signals are handed to the queues
-        Input::Command { .. }
-        | Input::Timer { .. }
-        | Input::ActionResult { .. }
-        | Input::Release { .. }
-        | Input::Link(_)
-        | Input::RepairTime
-        | Input::Audiences
-        | Input::BackdateConsent
-        | Input::Expire(_)
-        | Input::Evict => bytes::Bytes::new(),
+        _ => bytes::Bytes::new(),
     };
     v1::StreamRequest {
         number: item.number,
