@@ -3,40 +3,41 @@
 //!
 //! The next request does not wait for that decision to be applied. It is decided on the *pending
 //! state*: the record as it will be once all proposed decisions have been applied.
+//!
+//! A signal goes through [`AwakeCustomer::handle`], [`turn`], [`part`] (once for each execution)
+//! and [`draft`]. Merges, erasures and housekeeping branch off in [`record_requests`].
 
 mod audiences;
 mod batch;
+mod clock;
 mod corrected_time;
 mod draft;
 mod enrol;
 mod erasing;
-mod expiry;
+mod eviction;
 mod fetch;
-mod future_consent;
 mod history;
 mod linking;
 mod migration;
 mod part;
 mod past;
 mod quota;
+mod record_requests;
 mod repeated_rows;
 mod routed;
 mod state;
-mod time;
+mod time_repair;
 mod turn;
 
 use self::draft::Response;
-use self::state::Unread;
+use self::erasing::ErasureGuard;
+use self::state::PendingState;
 use super::execution::Decide;
 use super::session::Session;
+use crate::linking::Answer;
 use crate::messages::delivery::missed_signal;
 use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Request};
-use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
-use bytes::Bytes;
 use ractor::ActorRef;
-use sojourn_journey::customers::activity::Activity;
-use sojourn_journey::executions::enter::Start as StartExecution;
 use sojourn_proto::v1;
 use std::sync::Arc;
 
@@ -45,23 +46,9 @@ type Fault = Box<dyn std::error::Error + Send + Sync>;
 
 /// The pending state of a customer and of its executions.
 pub(super) struct AwakeCustomer {
-    me: CustomerKey,
-    context: Arc<ShardContext>,
-    session: Arc<Session>,
-    /// The record as it will be once all decisions are applied; `None` if this key has no record.
-    known: Option<CustomerState>,
-    /// Whether `known` is an empty placeholder for an erased record.
-    is_vacant: bool,
-    /// The encoded records with this customer's hash, if they had been evicted to disk. The next
-    /// decision includes them, so that every replica can load them without reading the disk.
-    returning: Option<Bytes>,
-    unread: Unread,
-    /// The summary of the customer's earlier signals, and the catalog position that it was read
-    /// for.
-    recalled: Option<(u64, Activity)>,
+    state: PendingState,
     rows: repeated_rows::KnownRows,
-    /// The execution whose queue last rejected a signal.
-    backlogged: Option<ExecutionKey>,
+    backlog: quota::BacklogGuard,
     executions: Vec<(ExecutionKey, ActorRef<Decide>)>,
 }
 
@@ -75,22 +62,15 @@ impl AwakeCustomer {
     /// Creates a customer, whose state is loaded when it handles its first request.
     pub(super) fn new(me: CustomerKey, session: Arc<Session>) -> Box<AwakeCustomer> {
         Box::new(AwakeCustomer {
-            me,
-            context: session.context.clone(),
-            session,
-            known: None,
-            is_vacant: false,
-            returning: None,
-            unread: Unread::Woken,
-            recalled: None,
+            state: PendingState::new(me, session),
             rows: Default::default(),
-            backlogged: None,
+            backlog: Default::default(),
             executions: Vec::new(),
         })
     }
 
     pub(super) fn key(&self) -> &CustomerKey {
-        &self.me
+        &self.state.me
     }
 
     /// Replies to a request directly, or proposes a decision whose receipt will be the reply.
@@ -98,25 +78,28 @@ impl AwakeCustomer {
     /// A future is as large as its largest branch and is copied several times, so the rarer
     /// branches are boxed throughout.
     pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), Fault> {
-        if let Err(error) = self.load().await {
-            return self.respond(request, Err(error)).map(drop);
+        match self.state.load().await {
+            Ok(true) => self.rows = Default::default(),
+            Ok(false) => {}
+            Err(error) => return self.respond(request, Err(error)).map(drop),
         }
         // If the signal comes with an offer to merge in a new identifier, decide the offer first,
         // so that both decisions usually share a log entry. If the merge fails, the router offers
         // it again.
-        if let Some(offer) = self.offer_with(&request.input)
-            && let Err(error) = Box::pin(self.decide(self.own_request(offer).0)).await
+        if let Some(offer) = routed::offer_with(&self.state, &request.input)
+            && let Err(error) = Box::pin(self.decide_request(self.own_request(offer).0)).await
         {
             return self.respond(request, Err(Reply::internal(error))).map(drop);
         }
-        if self.may_be_erased(&request.input)
-            && let Some(reply) = Box::pin(self.screen_erased(&mut request.input)).await?
+        let erasure_guard = ErasureGuard::new(&self.state);
+        if erasure_guard.applies_to(&request.input)
+            && let Some(reply) = Box::pin(erasure_guard.screen(&mut request.input)).await?
         {
             request.responder.hide_from_observer();
             self.answer(request, reply);
             return Ok(());
         }
-        if let Some(reply) = self.diversion(&request.input) {
+        if let Some(reply) = routed::diversion(&self.state, &request.input) {
             return self.divert(request, reply);
         }
         match &*request.input {
@@ -124,51 +107,48 @@ impl AwakeCustomer {
                 Box::pin(self.last_of_history(request)).await
             }
             Input::ActionResult { .. } => Box::pin(self.decide_result(request)).await,
-            _ => self.decide(request).await.map(drop),
+            _ => self.decide_request(request).await.map(drop),
         }
     }
 
     /// Decides an action's result. If the action sent an email whose `email.sent` signal has not
     /// been recorded yet, decides that signal first.
     async fn decide_result(&mut self, request: Request) -> Result<(), Fault> {
-        let missed = self.known.as_ref().and_then(|known| {
-            let view = self.context.view();
-            missed_signal(view.workspace_or_empty(&self.me.workspace), known, &request.input)
+        let missed = self.state.known.as_ref().and_then(|known| {
+            let view = self.state.context.view();
+            missed_signal(view.workspace_or_empty(&self.state.me.workspace), known, &request.input)
         });
         if let Some(signal) = missed
-            && let Err(error) = self.decide(self.own_request(Arc::new(signal)).0).await
+            && let Err(error) = self.decide_request(self.own_request(Arc::new(signal)).0).await
         {
             return self.respond(request, Err(Reply::internal(error))).map(drop);
         }
-        self.decide(request).await.map(drop)
+        self.decide_request(request).await.map(drop)
     }
 
     /// Decides a request, unless it repeats an earlier one. Returns whether it was accepted.
-    async fn decide(&mut self, request: Request) -> Result<bool, Fault> {
+    async fn decide_request(&mut self, request: Request) -> Result<bool, Fault> {
         // The node's clock is frozen while it waits to be checked against its peers again. Wait
         // too, because a timer set from the frozen time would fire early.
-        if self.context.env.clock.has_lapsed() {
-            Box::pin(time::until_confirmed(&self.context.env.clock)).await;
+        if self.state.context.env.clock.has_lapsed() {
+            Box::pin(clock::until_confirmed(&self.state.context.env.clock)).await;
         }
         let Some(request) = self.unless_repeated(request)? else {
             return Ok(true);
         };
         let sent = &request.input;
         if let Some(row) = repeated_rows::row_of(sent)
-            && let Some(first) = Box::pin(self.repeated_row(row, sent.content())).await.transpose()
+            && let Some(first) = Box::pin(self.rows.find_original(&self.state, row, sent.content()))
+                .await
+                .transpose()
         {
             let response = first.map(|first| Response::Reply(Reply::Receipt(first)));
             return self.respond(request, response);
         }
-        let response = match (sent.for_turn(), &**sent) {
-            (_, Input::Audiences) => Box::pin(self.refresh_audiences(sent)).await,
-            (Some(input), _) => self.take_turn(sent, input).await,
-            (None, Input::Link(step)) => Box::pin(self.record_step(sent, step)).await,
-            (None, Input::Evict) => Box::pin(self.evict()).await,
-            (None, Input::Expire(released)) => Box::pin(self.expire(released.clone())).await,
-            (None, Input::RepairTime) => Box::pin(self.repair_time()).await,
-            (None, Input::BackdateConsent) => Box::pin(self.backdate_consent()).await,
-            (None, _) => Err(Reply::internal("the input has no handler")),
+        let response = match sent.for_turn() {
+            _ if matches!(**sent, Input::Audiences) => Box::pin(self.refresh_audiences(sent)).await,
+            Some(input) => self.take_turn(sent, input).await,
+            None => Box::pin(self.decide_record_request(sent)).await,
         };
         self.respond(request, response)
     }
@@ -198,15 +178,47 @@ impl AwakeCustomer {
 
     /// Sends a reply once the decisions that it may depend on have been applied.
     fn answer(&self, request: Request, reply: Reply) {
-        let pending = &self.context.pending;
-        pending.answer_after(self.last(), request, reply, &self.session.confirm);
+        let pending = &self.state.context.pending;
+        pending.answer_after(self.state.last(), request, reply, &self.state.session.confirm);
     }
 
     /// Returns the executions' actors to the pool, discarding any changes that were not proposed.
     /// The next input reloads the executions from the pending state.
     pub(super) fn let_executions_go(&mut self) {
         for (_, actor) in self.executions.drain(..) {
-            self.session.executions.release(actor);
+            self.state.session.executions.release(actor);
         }
+    }
+
+    /// Replies to a duplicate request with its original receipt. Returns the request if it is not a
+    /// duplicate.
+    fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, Fault> {
+        let Some(id) = self.state.id_of(&request.input) else {
+            return Ok(Some(request));
+        };
+        let Err(request) = self.state.context.pending.follow(id, request) else {
+            return Ok(None);
+        };
+        match self.state.first_receipt(id, request.content()) {
+            Ok(None) => return Ok(Some(request)),
+            Ok(Some(receipt)) => request.reply(Reply::Receipt(receipt)),
+            Err(error) => _ = self.respond(request, Err(Reply::internal(error)))?,
+        }
+        Ok(None)
+    }
+
+    /// Sends the reply from [`routed::diversion`], unless the request is a duplicate and gets its
+    /// original receipt.
+    fn divert(&mut self, request: Request, reply: Reply) -> Result<(), Fault> {
+        match (self.unless_repeated(request)?, &reply) {
+            // Skip the leadership check. Even if a newer owner has created the record, a stale
+            // reply is harmless: that owner validates the merge offer and the signal that follow.
+            (Some(request), Reply::Link(Answer::Unlinked(_))) if self.state.known.is_none() => {
+                request.reply(reply);
+            }
+            (Some(request), _) => self.answer(request, reply),
+            (None, _) => {}
+        }
+        Ok(())
     }
 }

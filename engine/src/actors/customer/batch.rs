@@ -79,7 +79,7 @@ impl AwakeCustomer {
         record: &CustomerState,
         item: &stored::BatchItem,
     ) -> Result<Response, Reply> {
-        let view = self.context.view();
+        let view = self.state.context.view();
         let (Some(batch), Some(selection), Ok(id)) = (
             view.batches.get(item.batch),
             view.selections.get(&item.batch),
@@ -105,18 +105,19 @@ impl AwakeCustomer {
             return Ok(Answer::Skipped("it has ended".to_owned()).into());
         };
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
-        let response = match selection.excludes(&view, &record.customer, execution, self.now()) {
-            Some(why) => Answer::Skipped(why.to_owned()).into(),
-            // Avoid the usual message, which quotes the reason for the hold: an erasure could not
-            // remove that from the batch's results.
-            None if holds && execution.hold.is_some() => {
-                Answer::Refused("it is already held".to_owned()).into()
-            }
-            None => match self.targets(selection, record, execution).await? {
-                Some(targets) => self.apply_item(batch.number, &input, &targets).await?,
-                None => Answer::Busy.into(),
-            },
-        };
+        let response =
+            match selection.excludes(&view, &record.customer, execution, self.state.now()) {
+                Some(why) => Answer::Skipped(why.to_owned()).into(),
+                // Avoid the usual message, which quotes the reason for the hold: an erasure could not
+                // remove that from the batch's results.
+                None if holds && execution.hold.is_some() => {
+                    Answer::Refused("it is already held".to_owned()).into()
+                }
+                None => match self.targets(selection, record, execution).await? {
+                    Some(targets) => self.apply_item(batch.number, &input, &targets).await?,
+                    None => Answer::Busy.into(),
+                },
+            };
         if let Response::Reply(Reply::Link(answer)) = &response
             && execution.origin.is_some()
             && let Some(draft) = self.draft_refusal(batch, id, answer)
@@ -136,8 +137,9 @@ impl AwakeCustomer {
         input: &Input,
     ) -> Result<Option<Answer>, Reply> {
         let receipt = self
+            .state
             .id_of(input)
-            .map(|id| self.first_receipt(id, 0))
+            .map(|id| self.state.first_receipt(id, 0))
             .transpose()
             .map_err(Reply::internal)?
             .flatten();
@@ -168,7 +170,7 @@ impl AwakeCustomer {
             self.let_executions_go();
             return Ok(Answer::Refused(why).into());
         }
-        let subject = |e: &Execution| Subject::execution(batch, e.id(&self.me.workspace));
+        let subject = |e: &Execution| Subject::execution(batch, e.id(&self.state.me.workspace));
         let mut marks = vec![subject(&targets[0]).mark(BatchOutcome::Done)];
         if input.signal().is_some() {
             marks.push(Subject::customer(batch).mark(BatchOutcome::Done));
@@ -191,8 +193,8 @@ impl AwakeCustomer {
         if !matches!(selection.operation, Operation::Signal(_)) {
             return Ok(Some(targets));
         }
-        let view = self.context.view();
-        let now = self.now();
+        let view = self.state.context.view();
+        let now = self.state.now();
         let excludes = |e: &Execution| selection.excludes(&view, &record.customer, e, now);
         let mut others = record.executions.to_vec();
         others.retain(|e| !Arc::ptr_eq(e, listed) && excludes(e).is_none());
@@ -202,7 +204,7 @@ impl AwakeCustomer {
         }
         let selection = selection.clone();
         let customer = record.customer.clone();
-        let read = self.read(move |shard, hash| {
+        let read = self.state.read(move |shard, hash| {
             for other in others {
                 match selection.matches_past(shard, (hash, &customer), &other) {
                     Err(ReadError::Elsewhere) => return Ok(None),
@@ -224,8 +226,9 @@ impl AwakeCustomer {
     ) -> Result<Input, String> {
         match operation {
             Operation::Signal(signal) => {
-                let signal = selection::signal(batch.number, signal, identifier_to(&self.me.key));
-                let (_, input) = Input::signal(&self.me.workspace, signal)
+                let signal =
+                    selection::signal(batch.number, signal, identifier_to(&self.state.me.key));
+                let (_, input) = Input::signal(&self.state.me.workspace, signal)
                     .map_err(|_| "the signal is not valid")?;
                 Ok(input)
             }
@@ -289,7 +292,7 @@ impl AwakeCustomer {
             execution: id.to_string(),
             ..Default::default()
         });
-        let draft = self.draft(cause, self.known.as_ref()?.customer.clone());
+        let draft = self.state.draft(cause, self.state.known.as_ref()?.customer.clone());
         let mark = Subject::execution(batch.number, id).mark(outcome);
         Some(with_marks(draft, vec![mark]))
     }

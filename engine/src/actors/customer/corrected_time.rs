@@ -4,17 +4,15 @@
 //! The decision records the corrected time, while duplicates are still compared by the content that
 //! was sent.
 
-use super::AwakeCustomer;
-use super::draft::Response;
+use super::state::PendingState;
 use crate::backup::consent::original_time;
-use crate::request::{Input, Reply};
+use crate::request::Input;
 use sojourn_journey::customers::contact::consent;
+use sojourn_journey::customers::turn::future_consent::opt_out_time;
 use sojourn_journey::customers::turn::{self, Delivery};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::decide::Moment;
 use sojourn_proto::v1;
-use std::sync::Arc;
 
 const YEAR_MICROS: i64 = 365 * 24 * 3_600 * 1_000_000;
 /// A signal's time is plausible from ten years in the past to one year in the future.
@@ -50,71 +48,56 @@ impl CorrectedTime {
     }
 }
 
-impl AwakeCustomer {
-    /// Returns `None` unless the input is a sender's signal whose time needs a correction.
-    pub(super) fn corrected_time(
-        &self,
-        sent: &Input,
-        input: turn::Input<'_>,
-        now: Time,
-    ) -> Option<CorrectedTime> {
-        let (Input::Signal { signal, sent, .. }, turn::Input::Signal(Delivery { only: None, .. })) =
-            (sent, input)
-        else {
-            return None;
-        };
-        self.after_future_consent(signal)
-            .or_else(|| CorrectedTime::of(sent, now))
-            .or_else(|| self.as_first_received(signal, sent, now))
-    }
+/// Returns `None` unless the input is a sender's signal whose time needs a correction.
+pub(super) fn corrected_time(
+    state: &PendingState,
+    sent: &Input,
+    input: turn::Input<'_>,
+    now: Time,
+) -> Option<CorrectedTime> {
+    let (Input::Signal { signal, sent, .. }, turn::Input::Signal(Delivery { only: None, .. })) =
+        (sent, input)
+    else {
+        return None;
+    };
+    after_future_consent(state, signal)
+        .or_else(|| CorrectedTime::of(sent, now))
+        .or_else(|| as_first_received(state, signal, sent, now))
+}
 
-    /// Gives a consent signal that is resent after a restore its original time. If it took the time
-    /// of its second arrival, it would override the opt-outs that followed it.
-    fn as_first_received(
-        &self,
-        signal: &Signal,
-        sent: &v1::Signal,
-        now: Time,
-    ) -> Option<CorrectedTime> {
-        if signal.kind != consent::SUBSCRIBED_SIGNAL && !consent::opts_out(signal) {
-            return None;
-        }
-        let view = self.context.view();
-        let restored = view.restored_consent.as_ref()?;
-        let time = original_time(restored, &self.me.workspace, sent)?;
-        if !consent::opts_out(signal) && self.context.env.clock.is_future(time) {
-            let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
-            return Some(CorrectedTime { time: consent::UNKNOWN_TIME, note: note.to_owned() });
-        }
-        // Once the deduplication window has passed, the same ID may belong to a new opt-out, which
-        // must not be backdated.
-        let may_be_new = now.since(Time(restored.at)) > self.context.dedup_window;
-        if time >= signal.time.unwrap_or(now) || (may_be_new && consent::opts_out(signal)) {
-            return None;
-        }
-        let note =
-            format!("this signal first arrived before the restore, and keeps its time, {time}");
-        Some(CorrectedTime { time, note })
-    }
+/// Lets an opt-out override consent that is dated in the future.
+fn after_future_consent(state: &PendingState, signal: &Signal) -> Option<CorrectedTime> {
+    let time = opt_out_time(&state.known.as_ref()?.customer, signal, &state.context.env.clock)?;
+    let note = format!(
+        "the opt-out overrides consent that is dated in the future, and takes its time, {time}"
+    );
+    Some(CorrectedTime { time, note })
+}
 
-    /// Takes a signal's turn with a corrected time, and explains that time in the receipt.
-    pub(super) async fn turn_with_time(
-        &mut self,
-        sent: &Input,
-        CorrectedTime { time, note }: CorrectedTime,
-        moment: Moment,
-    ) -> Result<Response, Reply> {
-        let mut corrected = Arc::new(sent.clone());
-        if let Input::Signal { signal, sent, .. } = Arc::make_mut(&mut corrected) {
-            (signal.time, sent.time) = (Some(time), Some(time.0));
-        }
-        let input = super::turn::turn_input(&corrected)?;
-        let mut response = self.turn(&corrected, input, moment).await?;
-        match &mut response {
-            Response::Decision(draft) => draft.changes.notes.push(note),
-            Response::Reply(Reply::Receipt(receipt)) => receipt.notes.push(note),
-            Response::Reply(_) => {}
-        }
-        Ok(response)
+/// Gives a consent signal that is resent after a restore its original time. If it took the time
+/// of its second arrival, it would override the opt-outs that followed it.
+fn as_first_received(
+    state: &PendingState,
+    signal: &Signal,
+    sent: &v1::Signal,
+    now: Time,
+) -> Option<CorrectedTime> {
+    if signal.kind != consent::SUBSCRIBED_SIGNAL && !consent::opts_out(signal) {
+        return None;
     }
+    let view = state.context.view();
+    let restored = view.restored_consent.as_ref()?;
+    let time = original_time(restored, &state.me.workspace, sent)?;
+    if !consent::opts_out(signal) && state.context.env.clock.is_future(time) {
+        let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
+        return Some(CorrectedTime { time: consent::UNKNOWN_TIME, note: note.to_owned() });
+    }
+    // Once the deduplication window has passed, the same ID may belong to a new opt-out, which
+    // must not be backdated.
+    let may_be_new = now.since(Time(restored.at)) > state.context.dedup_window;
+    if time >= signal.time.unwrap_or(now) || (may_be_new && consent::opts_out(signal)) {
+        return None;
+    }
+    let note = format!("this signal first arrived before the restore, and keeps its time, {time}");
+    Some(CorrectedTime { time, note })
 }

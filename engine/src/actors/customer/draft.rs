@@ -1,24 +1,21 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
-use super::state::{Unread, blank};
+use super::state::Unread;
 use super::{AwakeCustomer, Fault};
-use crate::bugs;
+use crate::catalog::WorkspaceView;
 use crate::erasure::RecordId;
-use crate::event_stream;
 use crate::linking::Answer;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};
 use crate::request::{Input, Reply, Request, Responder};
-use crate::shard::customer::{CustomerState, Recent};
+use crate::shard::customer::CustomerState;
 use crate::shard::decision::{Counted, Decision, Outcome};
 use crate::shard::proposer::Proposal;
 use crate::shard::send_log;
+use crate::{bugs, event_stream};
 use sojourn_journey::customers::audience::Memberships;
 use sojourn_journey::customers::broadcast::{ENROLLED, of_journey};
-use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::notice::is_internal;
-use sojourn_journey::customers::turn::{Changes, InOrder};
-use sojourn_journey::executions::decide::Moment;
-use sojourn_journey::executions::evolve::evolve;
+use sojourn_journey::customers::turn::{Changes, DecisionPart};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
@@ -64,23 +61,11 @@ pub(super) fn sweep(why: &str, passive: bool) -> Cause {
 }
 
 impl AwakeCustomer {
-    /// Starts an empty draft for a decision that does not run the journey rules, such as an
-    /// eviction.
-    pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> Draft {
-        Draft {
-            cause,
-            changes: Changes::new(customer, Moment::now(self.now())),
-            content: 0,
-            catalog: self.context.view().position,
-            record: None,
-        }
-    }
-
     /// Builds an internal request addressed to this customer, and the receiver for its reply.
     pub(super) fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
         let (tx, reply) = oneshot::channel();
         let request = Request {
-            customer: self.me.clone(),
+            customer: self.state.me.clone(),
             input,
             responder: Responder::once(tx),
             permit: None,
@@ -95,101 +80,16 @@ impl AwakeCustomer {
         self.propose(request, draft).map_err(Reply::internal)
     }
 
+    /// Passes a decision to the proposer. The request is answered once it has been applied.
     pub(super) fn propose(&mut self, request: Request, draft: Draft) -> Result<(), Fault> {
-        let mut changes = draft.changes;
-        let stored = self.known.as_ref().map(|known| &known.customer.audiences);
-        if changes.customer.audiences != *stored.unwrap_or(&Memberships::default()) {
-            changes.change.audiences = Some(changes.customer.audiences.clone());
-        }
-        let view = self.context.view();
-        let workspace = view.workspace_or_empty(&self.me.workspace);
-        let subscribed = if workspace.streams_consent {
-            event_stream::consent_change(
-                &draft.cause,
-                self.known.as_ref().map(|known| &*known.customer),
-                &changes.customer,
-            )
-        } else {
-            None
-        };
         let is_step = matches!(draft.cause, Cause::Link(_));
         if is_step {
             // Release the actors, because the merge step may replace their executions' states.
             self.let_executions_go();
         }
-        if let Some(record) = draft.record {
-            if self.elsewhere().is_some() {
-                // The record was frozen or merged, so drop its cached signal summary. An unlinked
-                // record starts without activity, and the summary from before the merge would be
-                // incomplete.
-                self.recalled = None;
-            }
-            self.known = Some(*record);
-        }
-        self.name_origins(&mut changes);
-        let id = self.session.next_id();
-        let previous = self.last();
-        bugs::decided(id, previous);
-        let outcome = Outcome { customer: changes.customer, executions: changes.executions };
-        let is_signal = matches!(&draft.cause, Cause::Signal(sent) if !is_internal(&sent.r#type));
-        // Keep broadcast enrolments out of the trace (the list of signals in the customer's
-        // record): they are not customer activity, and every broadcast would lengthen it.
-        let is_broadcast = matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == ENROLLED)
-            && changes.parts.iter().any(|part| of_journey(&part.journey).is_some())
-            && self.context.has(Feature::CompactBroadcasts);
-        // Keep a broadcast's `email.sent` out of the trace too if only audiences need it, because
-        // they read it from history.
-        let is_broadcast = is_broadcast
-            || (matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == SENT_SIGNAL && is_about_broadcast(sent))
-                && !workspace.reports_on(SENT_SIGNAL)
-                && self.context.has(Feature::MessageRecords));
-        let manual_skips =
-            matches!(draft.cause, Cause::Command(_)) && self.context.has(Feature::MessageRecords);
-        let mut decision = Decision {
-            id,
-            previous,
-            workspace: String::from(&*self.me.workspace),
-            customer: self.me.key.clone(),
-            hash: self.me.hash,
-            at: changes.moment.at,
-            occurred: changes.moment.occurred,
-            id_hash: crate::shard::decision::id_hash_of(self.me.hash, &draft.cause),
-            cause: draft.cause,
-            change: changes.change,
-            parts: changes.parts,
-            catalog: draft.catalog,
-            content: draft.content,
-            time_ahead: changes.time_ahead,
-            notes: changes.notes,
-            returned: self.returning.take(),
-            traced: is_signal && !is_broadcast && self.context.keeps_traces(),
-            counted: self.context.has(Feature::MessageCounts).then_some(Counted {
-                engagement: changes.engagement,
-                hourly: self.context.has(Feature::DailyCounts),
-                sends: None,
-                streamed: false,
-                by_event_time: outcome.executions.iter().any(|e| e.is_ended())
-                    && self.context.has(Feature::Corrections),
-                manual_skips,
-                subscribed,
-            }),
-            outcome: Some(outcome),
-        };
-        if self.context.has(Feature::SendLog) {
-            let sends = send_log::sends_of(&self.context, self.known.as_ref(), &decision);
-            if let Some(counted) = &mut decision.counted {
-                counted.sends = Some(sends);
-            }
-        }
-        if workspace.has_streams
-            && event_stream::is_relevant(&decision, workspace)
-            && let Some(counted) = &mut decision.counted
-        {
-            counted.streamed = true;
-        }
-        if decision.erasure().is_some() {
-            decision.customer = RecordId::of(&decision.workspace, &decision.customer).key();
-        }
+
+        let decision = self.build_decision(draft);
+        let id = decision.id;
         let bytes = decision.encode();
         if bytes.len() > crate::limits::DECISION_BYTES {
             let why = format!(
@@ -203,8 +103,8 @@ impl AwakeCustomer {
             // committed state.
             return Err(why.into());
         }
-        self.take_over(&decision);
-        self.unread = match decision.erasure() {
+        self.state.take_over(&decision);
+        self.state.unread = match decision.erasure() {
             Some(_) => Unread::Until(id),
             None if decision.expires_by_age() => Unread::Until(id),
             None if decision.evicts(decision.returned.is_some()) => Unread::Left(id),
@@ -214,22 +114,131 @@ impl AwakeCustomer {
             .responder
             .operation
             .as_deref()
-            .and_then(|o| crate::audit::shard::row(o, &decision, &self.context.history));
-        self.context.pending.wait(id, decision.id_hash, request);
+            .and_then(|o| crate::audit::shard::row(o, &decision, &self.state.context.history));
+        self.state.context.pending.wait(id, decision.id_hash, request);
         let proposal = Proposal { audit, decision: Arc::new(decision), bytes };
-        if self.session.proposals.send(proposal).is_err() {
-            self.context.pending.not_owner(&[id]);
+        if self.state.session.proposals.send(proposal).is_err() {
+            self.state.context.pending.not_owner(&[id]);
         }
         if is_step {
-            self.context.merges.proposed(Some(id));
+            self.state.context.merges.proposed(Some(id));
         }
         Ok(())
+    }
+
+    /// Gives a draft its ID, and adds everything else that replicas need to apply it.
+    #[inline]
+    fn build_decision(&mut self, draft: Draft) -> Decision {
+        let mut changes = draft.changes;
+        let stored = self.state.known.as_ref().map(|known| &known.customer.audiences);
+        if changes.customer.audiences != *stored.unwrap_or(&Memberships::default()) {
+            changes.change.audiences = Some(changes.customer.audiences.clone());
+        }
+        let view = self.state.context.view();
+        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let subscribed = if workspace.streams_consent {
+            event_stream::consent_change(
+                &draft.cause,
+                self.state.known.as_ref().map(|known| &*known.customer),
+                &changes.customer,
+            )
+        } else {
+            None
+        };
+        if let Some(record) = draft.record {
+            if self.state.elsewhere().is_some() {
+                // The record was frozen or merged, so drop its cached signal summary. An unlinked
+                // record starts without activity, and the summary from before the merge would be
+                // incomplete.
+                self.state.recalled = None;
+            }
+            self.state.known = Some(*record);
+        }
+        self.name_origins(&mut changes);
+        let id = self.state.session.next_id();
+        let previous = self.state.last();
+        bugs::decided(id, previous);
+        let outcome = Outcome { customer: changes.customer, executions: changes.executions };
+        let traced = self.is_traced(&draft.cause, &changes.parts, workspace);
+        let manual_skips = matches!(draft.cause, Cause::Command(_))
+            && self.state.context.has(Feature::MessageRecords);
+        let mut decision = Decision {
+            id,
+            previous,
+            workspace: String::from(&*self.state.me.workspace),
+            customer: self.state.me.key.clone(),
+            hash: self.state.me.hash,
+            at: changes.moment.at,
+            occurred: changes.moment.occurred,
+            id_hash: crate::shard::decision::id_hash_of(self.state.me.hash, &draft.cause),
+            cause: draft.cause,
+            change: changes.change,
+            parts: changes.parts,
+            catalog: draft.catalog,
+            content: draft.content,
+            time_ahead: changes.time_ahead,
+            notes: changes.notes,
+            returned: self.state.returning.take(),
+            traced,
+            counted: self.state.context.has(Feature::MessageCounts).then_some(Counted {
+                engagement: changes.engagement,
+                hourly: self.state.context.has(Feature::DailyCounts),
+                sends: None,
+                streamed: false,
+                by_event_time: outcome.executions.iter().any(|e| e.is_ended())
+                    && self.state.context.has(Feature::Corrections),
+                manual_skips,
+                subscribed,
+            }),
+            outcome: Some(outcome),
+        };
+        if self.state.context.has(Feature::SendLog) {
+            let sends =
+                send_log::sends_of(&self.state.context, self.state.known.as_ref(), &decision);
+            if let Some(counted) = &mut decision.counted {
+                counted.sends = Some(sends);
+            }
+        }
+        if workspace.has_streams
+            && event_stream::is_relevant(&decision, workspace)
+            && let Some(counted) = &mut decision.counted
+        {
+            counted.streamed = true;
+        }
+        if decision.erasure().is_some() {
+            decision.customer = RecordId::of(&decision.workspace, &decision.customer).key();
+        }
+        decision
+    }
+
+    /// Whether a decision is added to the trace, the list of signals in the customer's record.
+    fn is_traced(&self, cause: &Cause, parts: &[DecisionPart], workspace: &WorkspaceView) -> bool {
+        let Cause::Signal(sent) = cause else { return false };
+        let context = &self.state.context;
+
+        // Enrolments in broadcasts are not customer activity, and every broadcast would lengthen
+        // the trace.
+        let is_broadcast_entry = sent.r#type == ENROLLED
+            && parts.iter().any(|part| of_journey(&part.journey).is_some())
+            && context.has(Feature::CompactBroadcasts);
+        // Leave out a broadcast's `email.sent` too if only audiences need it, because they read it
+        // from history.
+        let is_broadcast_send = sent.r#type == SENT_SIGNAL
+            && is_about_broadcast(sent)
+            && !workspace.reports_on(SENT_SIGNAL)
+            && context.has(Feature::MessageRecords);
+
+        !is_internal(&sent.r#type)
+            && !is_broadcast_entry
+            && !is_broadcast_send
+            && context.keeps_traces()
     }
 
     /// Adds the original key and run number to each part whose execution arrived in a merge. The
     /// execution's ID derives from them, and must be computable from the decision alone.
     fn name_origins(&self, changes: &mut Changes) {
-        let Some(known) = self.known.as_ref().filter(|k| !k.linking.adopted.is_empty()) else {
+        let Some(known) = self.state.known.as_ref().filter(|k| !k.linking.adopted.is_empty())
+        else {
             return;
         };
         let executions = changes
@@ -243,37 +252,6 @@ impl AwakeCustomer {
             let wanted = (&part.journey, &part.instance, part.run);
             let found = all.clone().find(|one| (one.0, one.1, one.2) == wanted);
             part.origin = found.and_then(|one| one.3.clone());
-        }
-    }
-
-    /// Advances the pending state to what it will be once the decision is applied.
-    fn take_over(&mut self, decision: &Decision) {
-        let Some(outcome) = &decision.outcome else {
-            return;
-        };
-        let known = self.known.get_or_insert_with(|| blank(&self.me));
-        known.customer = outcome.customer.clone();
-        self.is_vacant = false;
-        known.last = Some(decision.id);
-        if !decision.is_passive() {
-            known.last_at = decision.at;
-            known.active_at = decision.active_at();
-        }
-        if let Some(hash) = decision.id_hash {
-            known.remember(Recent { hash, index: 0 });
-        }
-        Changes::update(&mut known.executions, &outcome.executions);
-        // Skipped executions are not in the outcome, so they still lack their event.
-        let all = &mut known.executions;
-        let mut search = InOrder::default();
-        for part in &decision.parts {
-            if let Some(event) = part.unmatched()
-                && let Some(place) =
-                    search.position(all, |e| e.is_run(&part.journey, &part.instance, part.run))
-                && all[place].next == event.number
-            {
-                evolve(Arc::make_mut(&mut all[place]), event);
-            }
         }
     }
 }

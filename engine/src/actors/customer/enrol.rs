@@ -77,9 +77,9 @@ impl AwakeCustomer {
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let batch = broadcast.filter(|broadcast| once::is_once_per_address(broadcast))?.batch;
         let address = once::address_hash(customer)?;
-        let state = self.context.state.lock();
+        let state = self.state.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
-        once::exclusion(&choices.unwrap_or_default(), self.me.hash, address)
+        once::exclusion(&choices.unwrap_or_default(), self.state.me.hash, address)
     }
 
     /// Records that a broadcast skips this member. The caller gets its answer once that has been
@@ -93,17 +93,17 @@ impl AwakeCustomer {
     ) -> Result<(), Reply> {
         // If the record was erased after the batch was created, it now belongs to a new customer,
         // so record nothing.
-        let member = self.living().filter(|record| {
+        let member = self.state.living().filter(|record| {
             record.erased_at.is_none_or(|at| at.0 < batch.created_at)
                 && listed.outcome(&record.customer).is_none()
-                && self.context.has(Feature::MessageRecords)
+                && self.state.context.has(Feature::MessageRecords)
         });
         let Some(customer) = member.map(|record| record.customer.clone()) else {
             return Ok(());
         };
         let cause = messages::left_out(broadcast, &customer, why);
         let draft =
-            with_marks(self.draft(cause, customer), vec![listed.mark(BatchOutcome::Skipped)]);
+            with_marks(self.state.draft(cause, customer), vec![listed.mark(BatchOutcome::Skipped)]);
         self.propose_own(sent.clone(), draft)
     }
 
@@ -118,11 +118,12 @@ impl AwakeCustomer {
         if let Some(answer) = known_answer(record, batch.number, entry) {
             return Ok(answer.into());
         }
-        let space = view.workspace_or_empty(&self.me.workspace);
+        let space = view.workspace_or_empty(&self.state.me.workspace);
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
-        let signal = members::entry_signal(batch.number, &enrol.audience, &self.me.key, due);
-        let sent = Input::signal(&self.me.workspace, signal).ok().map(|(_, input)| Arc::new(input));
+        let signal = members::entry_signal(batch.number, &enrol.audience, &self.state.me.key, due);
+        let sent =
+            Input::signal(&self.state.me.workspace, signal).ok().map(|(_, input)| Arc::new(input));
         let (Some(sent), Some(Input::Signal { signal, .. })) = (&sent, sent.as_deref()) else {
             return Err(Reply::internal("the signal of an enrolment is not valid"));
         };
@@ -131,7 +132,7 @@ impl AwakeCustomer {
         }
         if space.pause(&enrol.journey).entries_wait
             || members::ready_revision(
-                &self.context,
+                &self.state.context,
                 &batch.workspace,
                 Recipients::of_batch(space, enrol),
             )
@@ -140,7 +141,7 @@ impl AwakeCustomer {
             return Ok(Answer::Busy.into());
         }
         let subject = |id| Subject::execution(batch.number, id);
-        let excluded = exclusion(space, enrol, &record.customer, self.now())
+        let excluded = exclusion(space, enrol, &record.customer, self.state.now())
             .or_else(|| self.address_exclusion(space, enrol, &record.customer))
             .or_else(|| {
                 subject(entry).outcome(&record.customer).map(|_| "left out in an earlier attempt")

@@ -1,14 +1,13 @@
 //! Decides the steps of an erasure, and refuses signals that would bring an erased customer back.
 
-use super::AwakeCustomer;
 use super::corrected_time::CorrectedTime;
-use super::draft::Response;
+use super::draft::Draft;
+use super::state::PendingState;
 use crate::convert::signal::signal_to;
-use crate::erasure::mentions::Mentions;
 use crate::erasure::{RecordId, inactivity, late, tombstone};
 use crate::history::id_hash;
-use crate::linking::{Answer, Step};
-use crate::request::{Input, Reply};
+use crate::linking::Answer;
+use crate::request::{Input, MergeStep, Reply};
 use crate::shard::read::{self, ReadError};
 use sojourn_journey::customers::address::ADDRESSES;
 use sojourn_journey::customers::contact::consent;
@@ -42,19 +41,72 @@ fn reduce_to_opt_out(input: &mut Arc<Input>) {
     }
 }
 
-impl AwakeCustomer {
-    /// Whether an input needs the checks of [`Self::screen_erased`].
-    pub(super) fn may_be_erased(&self, input: &Input) -> bool {
-        let workspace = &self.me.workspace;
-        let key = &self.me.key;
-        match (&self.known, input) {
+/// The replacement of a record with a tombstone.
+pub(super) struct Erasure {
+    step: link_step::Step,
+}
+
+impl Erasure {
+    /// Plans the erasure, unless the record is being merged or has changed since it was inspected.
+    pub(super) fn plan(
+        state: &PendingState,
+        request: &stored::EraseRecord,
+    ) -> Result<Erasure, Answer> {
+        let record = state.known.as_ref();
+        if record.is_some_and(|r| r.linking.owes()) || state.context.merges.is_paused() {
+            return Err(Answer::Busy);
+        }
+
+        let step = tombstone::step_for(record, state.is_vacant, request);
+        let has_changed = request.revision.is_some() && request.revision != step.revision;
+        if has_changed || request.inactive_before.is_some_and(|at| !is_inactive(state, Time(at))) {
+            return Err(Answer::No);
+        }
+        Ok(Erasure { step: link_step::Step::Erase(step) })
+    }
+
+    /// Drafts the decision. It must contain none of the customer's data, so this also drops the
+    /// packed record.
+    pub(super) fn into_draft(self, state: &mut PendingState) -> Draft {
+        state.returning = None;
+
+        let step = stored::LinkStep { command_id: String::new(), step: Some(self.step) };
+        let key = RecordId::of(&state.me.workspace, &state.me.key).key();
+        state.draft(stored::cause::Cause::Link(step), Customer::new(key).into())
+    }
+}
+
+/// Whether the customer has been inactive since before this time, and is not exempt from the
+/// retention period.
+fn is_inactive(state: &PendingState, before: Time) -> bool {
+    state
+        .living()
+        .and_then(|record| inactivity::inactive_since(record, &state.context.view()))
+        .is_some_and(|since| since < before)
+}
+
+/// Stops the inputs that would bring an erased customer back.
+pub(super) struct ErasureGuard<'a> {
+    state: &'a PendingState,
+}
+
+impl<'a> ErasureGuard<'a> {
+    pub(super) fn new(state: &'a PendingState) -> Self {
+        ErasureGuard { state }
+    }
+
+    /// Whether an input needs the checks of [`Self::screen`].
+    pub(super) fn applies_to(&self, input: &Input) -> bool {
+        let workspace = &self.state.me.workspace;
+        let key = &self.state.me.key;
+        match (&self.state.known, input) {
             (Some(known), _) => known.erased_at.is_some(),
             // Email and SMS providers identify a customer by address. The erased customer may have
             // had another key, so the absence of a tombstone here proves nothing.
             (None, Input::Signal { signal, .. }) => {
                 ADDRESSES.contains(&key.name.as_str())
                     && self.is_aftermath(signal)
-                    && self.context.remote.is_erased_address(workspace, &key.value)
+                    && self.state.context.remote.is_erased_address(workspace, &key.value)
             }
             (None, _) => false,
         }
@@ -62,19 +114,20 @@ impl AwakeCustomer {
 
     /// The reply to an input that must not reach a record after its erasure. An opt-out may instead
     /// be stripped of its other data and let through.
-    pub(super) async fn screen_erased(
-        &self,
-        input: &mut Arc<Input>,
-    ) -> Result<Option<Reply>, ReadError> {
+    pub(super) async fn screen(&self, input: &mut Arc<Input>) -> Result<Option<Reply>, ReadError> {
         let (signal, sent, routing) = match &**input {
             Input::Signal { signal, sent, routing, .. } => (signal, sent, routing),
-            Input::Evict if self.is_vacant => return Ok(Some(Reply::Receipt(Default::default()))),
-            Input::Link(step) if self.is_vacant && matches!(**step, Step::Conflicts(_)) => {
+            Input::Evict if self.state.is_vacant => {
+                return Ok(Some(Reply::Receipt(Default::default())));
+            }
+            Input::Link(step)
+                if self.state.is_vacant && matches!(**step, MergeStep::Conflicts(_)) =>
+            {
                 return Ok(Some(Reply::Link(Answer::Yes)));
             }
             _ => return Ok(None),
         };
-        let now = self.now();
+        let now = self.state.now();
         let opts_out = consent::opts_out(signal);
         let time = CorrectedTime::of(sent, now).map(|c| c.time).or(signal.time);
         let is_late = self.was_erased_since(signal, sent) || self.predates_erasure(sent, time)?;
@@ -84,13 +137,13 @@ impl AwakeCustomer {
         // Let a lookup for a duplicate's receipt through. The signal itself goes on to a
         // higher-priority identifier, which may belong to a live customer.
         let passes_on = routing.as_ref().is_some_and(|routing| routing.receipt_only);
-        if passes_on || !(is_late || (self.living().is_none() && self.is_aftermath(signal))) {
+        if passes_on || !(is_late || (self.state.living().is_none() && self.is_aftermath(signal))) {
             return Ok(None);
         }
         if opts_out {
-            let remote = &self.context.remote;
+            let remote = &self.state.context.remote;
             let at = time.unwrap_or(now);
-            let suppressed = remote.opt_out_erased(&self.me, signal, at).await;
+            let suppressed = remote.opt_out_erased(&self.state.me, signal, at).await;
             match suppressed {
                 Ok(true) => {}
                 // There is no address to put on the suppression list, so store the opt-out in the
@@ -108,7 +161,8 @@ impl AwakeCustomer {
                 }
             }
         }
-        let receipt = self.unrecorded(sent, Moment::now(now), vec![late::NOT_RECORDED.to_owned()]);
+        let receipt =
+            self.state.unrecorded(sent, Moment::now(now), vec![late::NOT_RECORDED.to_owned()]);
         Ok(Some(Reply::Receipt(receipt)))
     }
 
@@ -116,8 +170,8 @@ impl AwakeCustomer {
     /// opt-out. Such a signal does not mean that an erased person has come back.
     fn is_aftermath(&self, signal: &Signal) -> bool {
         let is_awaited = || {
-            let view = self.context.view();
-            view.workspace(&self.me.workspace).is_some_and(|space| space.names(&signal.kind))
+            let view = self.state.context.view();
+            view.workspace(&self.state.me.workspace).is_some_and(|space| space.names(&signal.kind))
         };
         late::is_delivery_report(&signal.kind) || (late::only_opts_out(signal) && !is_awaited())
     }
@@ -125,22 +179,23 @@ impl AwakeCustomer {
     /// Whether this record was erased at or after the signal's `unless_erased_since`. Only the
     /// record of the signal's first identifier counts, not one that it was merged into.
     fn was_erased_since(&self, signal: &Signal, sent: &v1::Signal) -> bool {
-        let (Some(known), Some(since)) = (&self.known, sent.unless_erased_since) else {
+        let (Some(known), Some(since)) = (&self.state.known, sent.unless_erased_since) else {
             return false;
         };
         // Use the time of removal, because `erased_at` is only the time of the request, and the
         // record existed until its tombstone was written.
         let removed_at = match known.late_before {
-            Time(0) => known.erased_at.max(self.is_vacant.then_some(known.last_at)),
+            Time(0) => known.erased_at.max(self.state.is_vacant.then_some(known.last_at)),
             cutoff => Some(cutoff),
         };
-        signal.identifiers.first() == Some(&self.me.key) && removed_at >= Some(Time(since))
+        signal.identifiers.first() == Some(&self.state.me.key) && removed_at >= Some(Time(since))
     }
 
     /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates
     /// a signal from before it.
     fn predates_erasure(&self, sent: &v1::Signal, time: Option<Time>) -> Result<bool, ReadError> {
-        let Some((known, Some(erased_at))) = self.known.as_ref().map(|k| (k, k.erased_at)) else {
+        let Some((known, Some(erased_at))) = self.state.known.as_ref().map(|k| (k, k.erased_at))
+        else {
             return Ok(false);
         };
         // If the customer was erased for inactivity, refuse only signals up to the retention
@@ -153,50 +208,11 @@ impl AwakeCustomer {
         if time.is_some_and(|time| time <= late_until) {
             return Ok(true);
         }
-        if self.now().since(erased_at) > self.context.dedup_window {
+        if self.state.now().since(erased_at) > self.state.context.dedup_window {
             return Ok(false);
         }
-        let hash = id_hash(self.me.hash, &sent.source, &sent.id);
-        let found = read::receipt(&*self.context, hash)?;
+        let hash = id_hash(self.state.me.hash, &sent.source, &sent.id);
+        let found = read::receipt(&*self.state.context, hash)?;
         Ok(found.is_some_and(|(index, _)| index < known.first_index))
-    }
-
-    /// Whether the customer has been inactive since before this time, and is not exempt from the
-    /// retention period.
-    fn is_inactive(&self, before: Time) -> bool {
-        let record = self.living();
-        let since = record.and_then(|one| inactivity::inactive_since(one, &self.context.view()));
-        since.is_some_and(|since| since < before)
-    }
-
-    /// Replaces the record with a tombstone, unless it has changed since the erasure inspected it.
-    pub(super) fn erase(&mut self, asked: &stored::EraseRecord) -> Response {
-        let record = self.known.as_ref();
-        if record.is_some_and(|r| r.linking.owes()) || self.context.merges.is_paused() {
-            return Answer::Busy.into();
-        }
-        let step = tombstone::step_for(record, self.is_vacant, asked);
-        let has_changed = asked.revision.is_some() && asked.revision != step.revision;
-        if has_changed || (asked.inactive_before).is_some_and(|at| !self.is_inactive(Time(at))) {
-            return Answer::No.into();
-        }
-        let cause = stored::cause::Cause::Link(stored::LinkStep {
-            command_id: String::new(),
-            step: Some(link_step::Step::Erase(step)),
-        });
-        // Drop the packed record, because the erasure's decision must contain none of the
-        // customer's data.
-        self.returning = None;
-        let key = RecordId::of(&self.me.workspace, &self.me.key).key();
-        Response::Decision(self.draft(cause, Customer::new(key).into()))
-    }
-
-    /// Whether the record has a conflict that this step would drop.
-    pub(super) fn has_conflicts_with(&self, step: &stored::ForgetConflicts) -> bool {
-        let mentions = Mentions::from(step);
-        self.known
-            .iter()
-            .flat_map(|k| &k.customer.links.conflicts)
-            .any(|conflict| mentions.concerns(&self.me.workspace, conflict))
     }
 }

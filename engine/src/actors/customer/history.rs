@@ -36,7 +36,7 @@ impl AwakeCustomer {
         });
         // If the signal was rejected, leave the timers alone: it may be resent, and must come
         // first.
-        if self.decide(signal).await? {
+        if self.decide_request(signal).await? {
             let response = self.take_turn(&end.input, turn::Input::EndHistory).await;
             self.respond(end, response)?;
         }
@@ -46,7 +46,7 @@ impl AwakeCustomer {
     /// Fires the overdue timers and releases the queued inputs, proposing one decision for each.
     pub(super) async fn replay(&mut self, mut replay: Replay) -> Result<(), Reply> {
         for taken in 1.. {
-            let Some(overdue) = replay.next(self.unsettled(), self.now()) else {
+            let Some(overdue) = replay.next(self.state.unsettled(), self.state.now()) else {
                 break;
             };
             let execution = overdue.execution.clone();
@@ -68,7 +68,7 @@ impl AwakeCustomer {
                 Ok(Response::Reply(_)) | Err(_) => {}
             }
             if taken % TIMERS_IN_FLIGHT == 0 {
-                self.await_decision(self.last()).await;
+                self.state.await_decision(self.state.last()).await;
             }
         }
         Ok(())

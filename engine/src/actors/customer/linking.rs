@@ -4,27 +4,28 @@
 
 mod unlink;
 
-use super::AwakeCustomer;
 use super::draft::{Draft, Response};
-use super::turn::turn_input;
-use crate::batch;
+use super::past::unread;
+use super::state::PendingState;
 use crate::convert::linking::{
-    cause_from, conflicts_from, link_to, merge_from, packed_from, packed_to, result_from,
+    cause_from, conflicts_from, link_to, merge_from, packed_from, packed_to,
 };
 use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
-use crate::limits;
+use crate::erasure::mentions::Mentions;
+use crate::linking::Answer;
 use crate::linking::record::{self, RecordState};
-use crate::linking::route::Resolved;
-use crate::linking::{Answer, Step};
-use crate::request::{ExecutionKey, Input, Reply};
+use crate::past::Reading;
+use crate::request::{MergeStep, Reply};
 use crate::shard::customer::CustomerState;
-use crate::shard::state::Lookup;
+use crate::{batch, limits};
 use prost::Message;
 use sojourn_journey::customers::adoption::{self, Merge, Position};
+use sojourn_journey::customers::audience::Cause;
 use sojourn_journey::customers::broadcast;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::customers::turn::future_consent::backdate_merged_consent;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Status};
@@ -35,159 +36,115 @@ use sojourn_proto::stored::{self, link_step};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-impl AwakeCustomer {
-    /// Handles a request that targets this specific record, even if it has been merged: a merge
-    /// step, an erasure or a batch item.
-    pub(super) async fn record_step(
-        &mut self,
-        sent: &Arc<Input>,
-        step: &Step,
-    ) -> Result<Response, Reply> {
-        self.await_decision(self.last()).await;
-        if !self.is_applied().map_err(Reply::internal)? {
-            if self.is_vacant {
-                // A tombstone can be replaced without going through this awake customer, so reload
-                // it for the next request.
-                self.unread = super::Unread::Evicted;
-            }
-            return Ok(Answer::Busy.into());
-        }
-        let mut record = match step {
-            // These steps transfer history to another customer, so bring the audiences up to date
-            // first.
-            Step::Freeze(_) | Step::Offer(_) | Step::Unlink(_) => self.caught_up(true).await?,
-            Step::Batch(_) => self.caught_up(false).await?,
-            _ => self.record(),
-        };
+/// Decides one change to a record's links.
+pub(super) struct Linker<'a> {
+    state: &'a mut PendingState,
+    /// The record that the step starts from.
+    record: CustomerState,
+}
+
+impl<'a> Linker<'a> {
+    pub(super) fn new(state: &'a mut PendingState, record: CustomerState) -> Self {
+        Linker { state, record }
+    }
+
+    /// Decides a step of the merge protocol.
+    pub(super) async fn decide_step(mut self, step: &MergeStep) -> Result<Response, Reply> {
         let response = match step {
-            Step::Result(result) => return Box::pin(self.forwarded(&record, result)).await,
-            Step::Batch(item) => return Box::pin(self.batch_item(sent, &record, item)).await,
-            Step::Erase(step) => return Ok(self.erase(step)),
-            Step::Read(_) => {
-                let here = || Answer::Customer(self.resolved());
-                Ok(self.elsewhere().unwrap_or_else(here).into())
+            MergeStep::Read(_) => {
+                let here = || Answer::Customer(self.state.resolved());
+                self.state.elsewhere().unwrap_or_else(here).into()
             }
-            Step::Freeze(freeze) => self.freeze(record, freeze),
-            Step::Offer(offer) => {
-                let mut offer = offer.clone();
-                let position = self.context.view().position;
-                Box::pin(self.prepare_merge(&mut record, &mut offer)).await?;
-                if self.context.view().position == position {
-                    self.adopt(record, &offer)
-                } else {
-                    Ok(Answer::Busy.into())
-                }
-            }
-            Step::Past(request) => Ok(Box::pin(self.past(request.clone())).await?.into()),
-            Step::FirstCopy(wanted) => Ok(Box::pin(self.first_copy(wanted)).await?.into()),
-            Step::Finish(finish) => self.finish(record, finish),
-            Step::Unlink(unlink) => Ok(Box::pin(self.unlink(record, unlink)).await?),
-            Step::Detach(detach) => Ok(Box::pin(self.detach(record, detach)).await?),
-            Step::Detached(merge) => self.detached(record, merge),
-            Step::Conflicts(found) => self.record_conflicts(record, found),
-            Step::ForgetConflicts(step) => match self.elsewhere() {
-                Some(answer) => Ok(answer.into()),
-                None if !self.has_conflicts_with(step) => Ok(Answer::Yes.into()),
-                None => self.take(record, link_step::Step::ForgetConflicts(step.clone()), ""),
-            },
+            MergeStep::Freeze(freeze) => self.freeze(freeze).map_err(Reply::internal)?,
+            MergeStep::Offer(offer) => Box::pin(self.consider_offer(offer.clone())).await?,
+            MergeStep::Finish(finish) => self.finish(finish).map_err(Reply::internal)?,
+            MergeStep::Unlink(unlink) => Box::pin(self.unlink(unlink)).await?,
+            MergeStep::Detach(detach) => Box::pin(self.detach(detach)).await?,
+            MergeStep::Detached(merge) => self.detached(merge).map_err(Reply::internal)?,
+            MergeStep::Conflicts(found) => self.record_conflicts(found).map_err(Reply::internal)?,
         };
-        let mut response = response.map_err(Reply::internal)?;
+        Ok(self.finalize(response))
+    }
+
+    /// Drops the record's identity conflicts that mention an erased customer.
+    pub(super) fn forget_conflicts(
+        self,
+        request: &stored::ForgetConflicts,
+    ) -> Result<Response, Reply> {
+        if let Some(answer) = self.state.elsewhere() {
+            return Ok(answer.into());
+        }
+
+        let mentions = Mentions::from(request);
+        let conflicts = &self.record.customer.links.conflicts;
+        if !conflicts.iter().any(|conflict| mentions.concerns(&self.state.me.workspace, conflict)) {
+            return Ok(Answer::Yes.into());
+        }
+
+        let step = link_step::Step::ForgetConflicts(request.clone());
+        let response = self.draft_step(step, "").map_err(Reply::internal)?;
+        Ok(self.finalize(response))
+    }
+
+    /// Updates the audiences in a step's decision, or withholds it while merges are paused.
+    fn finalize(&self, mut response: Response) -> Response {
         match &mut response {
-            Response::Decision(_) if self.context.merges.is_paused() => {
-                return Ok(Answer::Busy.into());
+            Response::Decision(_) if self.state.context.merges.is_paused() => {
+                return Answer::Busy.into();
             }
             Response::Decision(draft) => self.after_link_step(draft),
             Response::Reply(_) => {}
         }
-        Ok(response)
+        response
     }
 
-    pub(super) fn resolved(&self) -> Resolved {
-        let Some(record) = &self.known else {
-            return Resolved {
-                customer: Arc::new(Customer::new(self.me.key.clone())),
-                revision: 0,
-                last_at: Time(0),
-            };
-        };
-        let has_expired = self.returning.is_some() && record.recent.is_empty();
-        Resolved {
-            customer: record.customer.clone(),
-            revision: record.linking.revision,
-            last_at: if has_expired { Time(0) } else { record.last_at },
+    /// Adopts or declines an offer. Asks for a retry if the catalog changes while history is read.
+    async fn consider_offer(&mut self, mut offer: stored::Offer) -> Result<Response, Reply> {
+        let position = self.state.context.view().position;
+        self.prepare_merge(&mut offer).await?;
+        if self.state.context.view().position != position {
+            return Ok(Answer::Busy.into());
         }
+        self.adopt(&offer).map_err(Reply::internal)
     }
 
-    /// Whether all of this customer's decisions have been applied by now.
-    pub(super) fn is_applied(&self) -> Result<bool, Unreadable> {
-        let Some(last) = self.last() else {
-            return Ok(true);
-        };
-        let look = self.context.state.lock().look(self.me.hash)?;
-        Ok(match look {
-            Lookup::Nobody => false,
-            Lookup::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
-            // An evicted record is current only if this customer has loaded it from disk. Otherwise
-            // the next request loads it.
-            Lookup::Evicted { .. } => self.returning.is_some(),
-        })
-    }
-
-    /// Drafts the decision for a step that causes no events.
-    fn take(
-        &self,
-        mut record: CustomerState,
-        step: link_step::Step,
-        command_id: &str,
-    ) -> Result<Response, Unreadable> {
-        let step = stored::LinkStep { command_id: command_id.to_owned(), step: Some(step) };
-        record::apply(&mut record, &step, &mut Tally::default())?;
-        let mut draft = self.draft(stored::cause::Cause::Link(step), record.customer.clone());
-        draft.record = Some(Box::new(record));
-        Ok(Response::Decision(draft))
-    }
-
-    fn freeze(
-        &self,
-        record: CustomerState,
-        freeze: &stored::Freeze,
-    ) -> Result<Response, Unreadable> {
+    fn freeze(&self, freeze: &stored::Freeze) -> Result<Response, Unreadable> {
         let (into, _) = merge_from(freeze.into.clone())?;
-        let is_current = record.linking.revision == freeze.revision;
-        if !is_current || self.elsewhere().is_some() || into == self.me.key {
+        let is_current = self.record.linking.revision == freeze.revision;
+        if !is_current || self.state.elsewhere().is_some() || into == self.state.me.key {
             return Ok(Answer::No.into());
         }
         if freeze.claim {
             // A claim (the shortcut for linking a new identifier) requires that no record exists.
             // `known` is also set for evicted records and tombstones.
-            if self.known.is_some() || !self.context.has(Feature::Claims) {
+            if self.state.known.is_some() || !self.state.context.has(Feature::Claims) {
                 return Ok(Answer::No.into());
             }
-        } else if let Some(reason) = unmergeable(&record) {
+        } else if let Some(reason) = unmergeable(&self.record) {
             return Ok(Answer::Refused(reason).into());
         }
         let mut freeze = freeze.clone();
         // A replica of an earlier release would drop these fields, and so differ from the others.
-        freeze.target.take_if(|_| !self.context.has(Feature::CurrentAddress));
-        freeze.occurred.take_if(|_| !self.context.has(Feature::Audiences));
+        freeze.target.take_if(|_| !self.state.context.has(Feature::CurrentAddress));
+        freeze.occurred.take_if(|_| !self.state.context.has(Feature::Audiences));
         let step = link_step::Step::Freeze(freeze);
-        self.take(record, step, "")
+        self.draft_step(step, "")
     }
 
-    fn adopt(&self, record: CustomerState, offer: &stored::Offer) -> Result<Response, Unreadable> {
+    fn adopt(&self, offer: &stored::Offer) -> Result<Response, Unreadable> {
         let merge = merge_from(offer.merge.clone())?;
         let freeze = need(offer.freeze.as_ref(), "the terms of an offer")?;
         let (_, expected) = merge_from(freeze.into.clone())?;
-        if record.linking.adopted.contains(&merge) {
+        if self.record.linking.adopted.contains(&merge) {
             return Ok(Answer::Yes.into());
         }
-        if record.linking.revision > expected {
+        if self.record.linking.revision > expected {
             return Ok(Answer::No.into());
         }
         // A record's revision is lower than expected only after a restore from an inconsistent
         // backup. Declining the offer would change the revision, which a frozen record must keep,
         // so ask for a retry.
-        if record.linking.revision < expected && record.linking.is_frozen() {
+        if self.record.linking.revision < expected && self.record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
         let theirs = if freeze.claim && offer.packed.is_empty() {
@@ -195,21 +152,22 @@ impl AwakeCustomer {
         } else {
             packed_from(&offer.packed)?
         };
-        let view = self.context.view();
-        let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);
+        let view = self.state.context.view();
+        let audiences = view.workspace(&self.state.me.workspace).map(|w| &w.audiences);
         // Have the offer retried if either shard's catalog has changed since its record's audiences
         // were updated.
         if theirs.customer.audiences.record().position > view.position
-            || (self.is_customer() && audiences.is_some_and(|a| !a.is_current(&record.customer)))
+            || (self.state.is_customer()
+                && audiences.is_some_and(|a| !a.is_current(&self.record.customer)))
         {
             return Ok(Answer::Busy.into());
         }
-        let fits = record.linking.revision == expected
-            && record.linking.state == RecordState::Customer
-            && exceeds_limits(&record.customer, &theirs.customer).is_none();
+        let fits = self.record.linking.revision == expected
+            && self.record.linking.state == RecordState::Customer
+            && exceeds_limits(&self.record.customer, &theirs.customer).is_none();
         if fits {
-            self.session.not_before(theirs.last_at);
-            let merged = || self.merge(record.clone(), &theirs, merge, freeze, offer);
+            self.state.session.not_before(theirs.last_at);
+            let merged = || self.merge(&theirs, merge, freeze, offer);
             // If merging fails or panics, decline the offer, so that the other record is unfrozen.
             match catch_unwind(AssertUnwindSafe(merged)) {
                 Ok(Ok(Some(response))) => return Ok(response),
@@ -220,57 +178,105 @@ impl AwakeCustomer {
                 Err(_) => tracing::error!("declined a merge because deciding it panicked"),
             }
         }
-        self.take(record, link_step::Step::Decline(expected), "")
+        self.draft_step(link_step::Step::Decline(expected), "")
+    }
+
+    /// Updates the activity summaries of both records in a merge, and the audiences of the
+    /// offered
+    /// record.
+    async fn prepare_merge(&mut self, offer: &mut stored::Offer) -> Result<(), Reply> {
+        let into = offer.freeze.as_ref().and_then(|freeze| freeze.into.as_ref());
+        // Read no history for an offer that will be refused. Two records offered to each other
+        // would otherwise deadlock, each waiting for the other's signals.
+        if into.is_none_or(|into| into.revision != self.record.linking.revision)
+            || self.state.elsewhere().is_some()
+        {
+            return Ok(());
+        }
+        let context = &*self.state.context;
+        let view = self.state.context.view();
+        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        let watchers = &workspace.watchers;
+        let audiences = &workspace.audiences;
+        if !watchers.is_current(&self.record.customer.activity) {
+            let found = self.state.past().summary(watchers).await?;
+            Arc::make_mut(&mut self.record.customer).activity.merge(&found);
+        }
+        if offer.packed.is_empty() || !context.has(Feature::WholeHistory) {
+            return Ok(());
+        }
+        let mut theirs = packed_from(&offer.packed).map_err(Reply::internal)?;
+        let before = theirs.customer.clone();
+        if before.activity.signals.is_empty() || before.audiences.record().position > view.position
+        {
+            return Ok(());
+        }
+        if !watchers.is_current(&before.activity) {
+            let mut reading = Reading::for_activity(context, watchers, &before);
+            reading.include(before.key.clone());
+            reading.read_others(context, &self.state.me.workspace).await.map_err(unread)?;
+            Arc::make_mut(&mut theirs.customer).activity.merge(&reading.collector.activity);
+        }
+        if !audiences.is_empty() && !audiences.is_current(&before) {
+            let mut reading = Reading::for_audiences(context, audiences, &theirs);
+            reading.include(before.key.clone());
+            reading.read_others(context, &self.state.me.workspace).await.map_err(unread)?;
+            let fill = reading.into_fill(context, &theirs);
+            audiences.catch_up(Arc::make_mut(&mut theirs.customer), fill, self.state.now());
+        }
+        if !Arc::ptr_eq(&before, &theirs.customer) {
+            offer.packed = packed_to(theirs.customer, theirs.executions, theirs.last_at);
+        }
+        Ok(())
     }
 
     /// Drafts the decision that merges `theirs` into this record. Returns `None` if it would be too
     /// large, or needs a journey version that this node does not have.
     fn merge(
         &self,
-        record: CustomerState,
         theirs: &CustomerState,
         (identifier, revision): (Identifier, u64),
         freeze: &stored::Freeze,
         offer: &stored::Offer,
     ) -> Result<Option<Response>, Unreadable> {
-        let view = self.context.view();
-        let catalog = view.workspace_or_empty(&self.me.workspace);
-        let at = self.now();
+        let view = self.state.context.view();
+        let catalog = view.workspace_or_empty(&self.state.me.workspace);
+        let at = self.state.now();
         let link = Link {
             identifier,
-            into: self.me.key.clone(),
+            into: self.state.me.key.clone(),
             revision,
             at,
             cause: cause_from(freeze.cause.clone()),
         };
         let stored_link = link_to(&link);
-        let mut customer = (*record.customer).clone();
-        let both = record.executions.iter().chain(&theirs.executions);
+        let mut customer = (*self.record.customer).clone();
+        let both = self.record.executions.iter().chain(&theirs.executions);
         // Treat a broadcast email that is being handed to the relay as already sent.
         let is_being_sent = |execution: &Execution| {
-            let id = execution.id(&self.me.workspace).to_string();
+            let id = execution.id(&self.state.me.workspace).to_string();
             broadcast::of_journey(&execution.journey).is_some()
                 && offer.in_flight.iter().any(|a| a.execution == id)
         };
         let positions: Vec<Position> = both
             .clone()
             .filter(|e| !is_being_sent(e))
-            .map(|e| Position::of(&self.me.workspace, e))
+            .map(|e| Position::of(&self.state.me.workspace, e))
             .collect();
         let target = freeze.target.clone().map(identifier_from);
         let merge = Merge {
-            workspace: &self.me.workspace,
+            workspace: &self.state.me.workspace,
             link,
-            level: self.context.level(),
+            level: self.state.context.level(),
             history: freeze.history.map(|time| Time(time).min(at)),
             target: target.as_ref(),
             positions: &positions,
         };
         let mut adopted =
             adoption::adopt(catalog, &mut customer, &theirs.customer, &theirs.executions, &merge);
-        self.backdate_merged_consent(&mut customer);
+        backdate_merged_consent(&mut customer, &self.state.context.env.clock);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
-        (catalog.audiences).merge(&mut customer, &theirs.customer, is_quiet, at);
+        catalog.audiences.merge(&mut customer, &theirs.customer, is_quiet, at);
         // When both customers are in the same journey, one execution ends and the other inherits
         // its state. That needs their journey versions, which this node may not have yet.
         let mut contested = both
@@ -279,23 +285,16 @@ impl AwakeCustomer {
         if contested.any(|e| Catalog::version(catalog, &e.journey, e.version).is_none()) {
             return Ok(None);
         }
-        let held: Vec<_> =
-            both.filter(|e| e.status == Status::Held).map(|e| e.id(&self.me.workspace)).collect();
+        let held: Vec<_> = both
+            .filter(|e| e.status == Status::Held)
+            .map(|e| e.id(&self.state.me.workspace))
+            .collect();
         for ending in adopted.superseded.iter().filter(|s| held.contains(&s.ends)) {
             if let Some(survivor) = ending.continues.filter(|id| !held.contains(id)) {
                 batch::mark::pass_on(&mut customer, ending.ends, survivor);
             }
         }
-        for execution in &mut adopted.executions {
-            let id = execution.id(&self.me.workspace).to_string();
-            let in_flight = offer.in_flight.iter().filter(|a| a.execution == id);
-            for attempt in in_flight {
-                let owed = Arc::make_mut(execution).owed.iter_mut();
-                for owed in owed.filter(|owed| owed.number == attempt.action) {
-                    owed.next = Some(at.plus(limits::ADOPTED_ATTEMPT_WAIT));
-                }
-            }
-        }
+        delay_in_flight_actions(&self.state.me.workspace, &mut adopted.executions, offer, at);
         let step = stored::Adopt {
             link: Some(stored_link),
             packed: packed_to(Arc::new(customer), std::mem::take(&mut adopted.executions), at),
@@ -303,8 +302,8 @@ impl AwakeCustomer {
             sent: offer.sent.clone(),
             in_flight: offer.in_flight.clone(),
         };
-        let mut bytes = step.encoded_len() + self.returning.as_ref().map_or(0, |r| r.len());
-        let mut response = self.take(record, link_step::Step::Adopt(step), "")?;
+        let mut bytes = step.encoded_len() + self.state.returning.as_ref().map_or(0, |r| r.len());
+        let mut response = self.draft_step(link_step::Step::Adopt(step), "")?;
         if let Response::Decision(Draft { changes, record: Some(after), .. }) = &mut response {
             changes.moment = merge.moment();
             let executions: Vec<_> = after.decidable().cloned().collect();
@@ -320,31 +319,23 @@ impl AwakeCustomer {
         Ok((bytes <= limits::DECISION_BYTES / 8 * 7).then_some(response))
     }
 
-    fn finish(
-        &self,
-        record: CustomerState,
-        finish: &stored::Finish,
-    ) -> Result<Response, Unreadable> {
-        let command_id = match &record.linking.state {
-            RecordState::Frozen(freeze) if record.linking.revision == finish.revision => {
+    fn finish(&self, finish: &stored::Finish) -> Result<Response, Unreadable> {
+        let command_id = match &self.record.linking.state {
+            RecordState::Frozen(freeze) if self.record.linking.revision == finish.revision => {
                 Some(&freeze.command_id).filter(|_| finish.adopted).cloned().unwrap_or_default()
             }
             _ => return Ok(Answer::No.into()),
         };
         let step = link_step::Step::Finish(*finish);
-        self.take(record, step, &command_id)
+        self.draft_step(step, &command_id)
     }
 
-    fn record_conflicts(
-        &self,
-        record: CustomerState,
-        found: &stored::LinkConflicts,
-    ) -> Result<Response, Unreadable> {
-        if let Some(answer) = self.elsewhere() {
+    fn record_conflicts(&self, found: &stored::LinkConflicts) -> Result<Response, Unreadable> {
+        if let Some(answer) = self.state.elsewhere() {
             return Ok(answer.into());
         }
         let found = conflicts_from(found.conflicts.clone())?;
-        let mut response = self.take(record, link_step::Step::Conflicts(true), "")?;
+        let mut response = self.draft_step(link_step::Step::Conflicts(true), "")?;
         if let Response::Decision(Draft { changes, .. }) = &mut response {
             changes.add_conflicts(&found);
             if changes.change.conflicts.is_empty() {
@@ -354,30 +345,46 @@ impl AwakeCustomer {
         Ok(response)
     }
 
-    /// Records the result of an action attempt that started before a merge moved its execution
-    /// here. If the execution has moved again, replies with its new record.
-    async fn forwarded(
-        &mut self,
-        record: &CustomerState,
-        result: &stored::ForwardedResult,
-    ) -> Result<Response, Reply> {
-        let id = result.execution.parse().ok();
-        let here = id.and_then(|id| record.execution_by_id(id));
-        let Some(execution) = here.filter(|_| !record.linking.is_frozen()) else {
-            let answer = match id.and_then(|id| record.linking.moved_to(id)) {
-                Some(to) => Answer::Pointer(to.clone()),
-                None if here.is_some() => Answer::Busy,
-                None => Answer::No,
-            };
-            return Ok(answer.into());
+    /// Re-evaluates the audiences of a record that a merge or unlink step has created or changed.
+    /// The `Adopt` step is not handled here, because it merges the memberships itself.
+    fn after_link_step(&self, draft: &mut Draft) {
+        let stored::cause::Cause::Link(stored::LinkStep { step: Some(step), .. }) = &draft.cause
+        else {
+            return;
         };
-        let sent = Arc::new(Input::ActionResult {
-            execution: ExecutionKey::of(execution),
-            action: result.action,
-            attempt: result.attempt,
-            result: result_from(result),
-        });
-        self.take_turn(&sent, turn_input(&sent)?).await
+        let view = self.state.context.view();
+        let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
+        let after = draft.record.as_ref().filter(|_| !audiences.is_empty());
+        let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
+            return;
+        };
+        // Initialise a new record's memberships here. It has no history to read, and the audience
+        // sweep may already be past its hash.
+        let is_blank = after.recent.is_empty()
+            && after.expired.is_none()
+            && after.customer.audiences.is_empty()
+            && after.customer.attributes.is_empty()
+            && after.customer.links.linked.is_empty();
+        let customer = Arc::make_mut(&mut draft.changes.customer);
+        if is_blank {
+            audiences.begin(customer);
+        } else if !matches!(step, link_step::Step::Unlink(_) | link_step::Step::Detach(_))
+            || !audiences.is_current(customer)
+        {
+            return;
+        }
+        audiences.reevaluate(customer, Cause::Merge, draft.changes.moment.at);
+    }
+
+    /// Drafts the decision for a step that causes no events.
+    fn draft_step(&self, step: link_step::Step, command_id: &str) -> Result<Response, Unreadable> {
+        let step = stored::LinkStep { command_id: command_id.to_owned(), step: Some(step) };
+        let mut record = self.record.clone();
+        record::apply(&mut record, &step, &mut Tally::default())?;
+
+        let mut draft = self.state.draft(stored::cause::Cause::Link(step), record.customer.clone());
+        draft.record = Some(Box::new(record));
+        Ok(Response::Decision(draft))
     }
 }
 
@@ -395,4 +402,23 @@ fn unmergeable(record: &CustomerState) -> Option<String> {
             packed.len()
         )
     })
+}
+
+/// Postpones the adopted actions that have an attempt in flight, so that its result can arrive
+/// before the action is retried.
+fn delay_in_flight_actions(
+    workspace: &str,
+    adopted: &mut [Arc<Execution>],
+    offer: &stored::Offer,
+    now: Time,
+) {
+    for execution in adopted {
+        let id = execution.id(workspace).to_string();
+        for attempt in offer.in_flight.iter().filter(|attempt| attempt.execution == id) {
+            let actions = &mut Arc::make_mut(execution).owed;
+            for action in actions.iter_mut().filter(|action| action.number == attempt.action) {
+                action.next = Some(now.plus(limits::ADOPTED_ATTEMPT_WAIT));
+            }
+        }
+    }
 }

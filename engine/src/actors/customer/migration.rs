@@ -1,8 +1,8 @@
 //! Fetches what the rules need for a migration: the new version, and the values that it takes from
 //! earlier signals.
 
-use super::AwakeCustomer;
 use super::part::PartContext;
+use super::state::PendingState;
 use crate::actors::execution::MigrationTarget;
 use crate::convert::value::identifier_to;
 use crate::request::{Input, Reply};
@@ -26,99 +26,96 @@ pub(super) fn asked_by(input: &Input) -> Option<&Migration> {
     input.for_turn()?.migration()
 }
 
-impl AwakeCustomer {
-    /// Prepares the migration of an execution that is on the version `old`.
-    pub(super) async fn migration_target(
-        &self,
-        context: PartContext<'_>,
-        migration: &Migration,
-        old: &Arc<Compiled>,
-        execution: &Execution,
-    ) -> Result<MigrationTarget, Reply> {
-        let to = migration.to;
-        let journey = context.workspace.journeys.get(&execution.journey);
-        // The version existed when the command was accepted. If it is missing here, this shard's
-        // catalog is only behind, so ask for a retry.
-        let version =
-            journey.and_then(|journey| journey.versions.get(&to)).ok_or(try_again("catalog"))?;
-        let compiled = match &version.compiled {
-            Ok(compiled) if !version.deleted => compiled.clone(),
-            Ok(_) => return Err(Reply::Refused(format!("version {to} has been deleted"))),
-            Err(_) => {
-                let why = format!("version {to} cannot be compiled by this build of Sojourn");
-                return Err(Reply::Refused(why));
-            }
-        };
-        let filled = match Backfill::new(migration, (old, &compiled), execution, context.customer) {
-            Some(backfill) => self.backfill(backfill, context.customer, execution).await?,
-            None => Filled::default(),
-        };
-        Ok(MigrationTarget { compiled, filled })
-    }
-
-    async fn backfill(
-        &self,
-        mut backfill: Backfill,
-        customer: &Customer,
-        execution: &Execution,
-    ) -> Result<Filled, Reply> {
-        self.fill_from_merged(&mut backfill, customer, execution).await?;
-        self.await_decision(self.last()).await;
-        let record = self.record();
-        let id = execution.id(&self.me.workspace);
-        let read = self.read(move |shard, hash| {
-            let read = read_backfill::from_history(shard, (hash, &record), id, &mut backfill);
-            Ok(read.map(|_| backfill))
-        });
-        let backfill = read.await?.map_err(|error| match error {
-            ReadError::Behind { .. } => Reply::Internal(error.to_string()),
-            // Retrying would not help, and would hold up the rest of a batch.
-            _ => Reply::Refused(format!("its history cannot be read: {error}")),
-        })?;
-        backfill.finish().map_err(|why| Reply::Refused(why.text))
-    }
-
-    /// For an execution that merges have moved, reads the earlier parts of its timeline from the
-    /// records that it used to belong to.
-    async fn fill_from_merged(
-        &self,
-        backfill: &mut Backfill,
-        customer: &Customer,
-        execution: &Execution,
-    ) -> Result<(), Reply> {
-        let (Some(origin), Some(records)) = (&execution.origin, self.context.remote.records())
-        else {
-            return Ok(());
-        };
-        let mut keys = vec![origin.key.clone()];
-        for key in customer.owned().chain(&customer.links.separated) {
-            if !keys.contains(key) {
-                keys.push(key.clone());
-            }
+/// Prepares the migration of an execution that is on the version `old`.
+pub(super) async fn migration_target(
+    state: &PendingState,
+    context: PartContext<'_>,
+    migration: &Migration,
+    old: &Arc<Compiled>,
+    execution: &Execution,
+) -> Result<MigrationTarget, Reply> {
+    let to = migration.to;
+    let journey = context.workspace.journeys.get(&execution.journey);
+    // The version existed when the command was accepted. If it is missing here, this shard's
+    // catalog is only behind, so ask for a retry.
+    let version =
+        journey.and_then(|journey| journey.versions.get(&to)).ok_or(try_again("catalog"))?;
+    let compiled = match &version.compiled {
+        Ok(compiled) if !version.deleted => compiled.clone(),
+        Ok(_) => return Err(Reply::Refused(format!("version {to} has been deleted"))),
+        Err(_) => {
+            let why = format!("version {to} cannot be compiled by this build of Sojourn");
+            return Err(Reply::Refused(why));
         }
-        keys.retain(|key| *key != self.me.key);
-        for key in keys {
-            let mut request = v1::TimelineRequest {
-                execution: Some(v1::ExecutionRef {
-                    workspace: self.me.workspace.to_string(),
-                    id: execution.id(&self.me.workspace).to_string(),
-                    ..Default::default()
-                }),
-                record: Some(identifier_to(&key)),
+    };
+    let filled = match Backfill::new(migration, (old, &compiled), execution, context.customer) {
+        Some(backfill) => run_backfill(state, backfill, context.customer, execution).await?,
+        None => Filled::default(),
+    };
+    Ok(MigrationTarget { compiled, filled })
+}
+
+async fn run_backfill(
+    state: &PendingState,
+    mut backfill: Backfill,
+    customer: &Customer,
+    execution: &Execution,
+) -> Result<Filled, Reply> {
+    fill_from_merged(state, &mut backfill, customer, execution).await?;
+    state.await_decision(state.last()).await;
+    let record = state.record();
+    let id = execution.id(&state.me.workspace);
+    let read = state.read(move |shard, hash| {
+        let read = read_backfill::from_history(shard, (hash, &record), id, &mut backfill);
+        Ok(read.map(|_| backfill))
+    });
+    let backfill = read.await?.map_err(|error| match error {
+        ReadError::Behind { .. } => Reply::Internal(error.to_string()),
+        // Retrying would not help, and would hold up the rest of a batch.
+        _ => Reply::Refused(format!("its history cannot be read: {error}")),
+    })?;
+    backfill.finish().map_err(|why| Reply::Refused(why.text))
+}
+
+/// For an execution that merges have moved, reads the earlier parts of its timeline from the
+/// records that it used to belong to.
+async fn fill_from_merged(
+    state: &PendingState,
+    backfill: &mut Backfill,
+    customer: &Customer,
+    execution: &Execution,
+) -> Result<(), Reply> {
+    let (Some(origin), Some(records)) = (&execution.origin, state.context.remote.records()) else {
+        return Ok(());
+    };
+    let mut keys = vec![origin.key.clone()];
+    for key in customer.owned().chain(&customer.links.separated) {
+        if !keys.contains(key) {
+            keys.push(key.clone());
+        }
+    }
+    keys.retain(|key| *key != state.me.key);
+    for key in keys {
+        let mut request = v1::TimelineRequest {
+            execution: Some(v1::ExecutionRef {
+                workspace: state.me.workspace.to_string(),
+                id: execution.id(&state.me.workspace).to_string(),
                 ..Default::default()
-            };
-            loop {
-                let page = records.timeline(request.clone()).await.ok_or(try_again("history"))?;
-                for entry in page.entries {
-                    read_backfill::from_entry(entry, backfill)
-                        .map_err(|e| Reply::Refused(e.to_string()))?;
-                }
-                if page.next_page_token.is_empty() {
-                    break;
-                }
-                request.page_token = page.next_page_token;
+            }),
+            record: Some(identifier_to(&key)),
+            ..Default::default()
+        };
+        loop {
+            let page = records.timeline(request.clone()).await.ok_or(try_again("history"))?;
+            for entry in page.entries {
+                read_backfill::from_entry(entry, backfill)
+                    .map_err(|e| Reply::Refused(e.to_string()))?;
             }
+            if page.next_page_token.is_empty() {
+                break;
+            }
+            request.page_token = page.next_page_token;
         }
-        Ok(())
     }
+    Ok(())
 }

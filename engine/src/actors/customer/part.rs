@@ -1,7 +1,7 @@
 //! Asks one execution's actor for its part of a decision, starting the actor if necessary. A signal
 //! that cannot match in the current stage bypasses the actor.
 
-use super::{AwakeCustomer, StartExecution, migration, quota};
+use super::{AwakeCustomer, migration, quota};
 use crate::actors::execution::{Decide, Decided, Recovery};
 use crate::catalog::WorkspaceView;
 use crate::quota::Daily;
@@ -12,6 +12,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::JourneyState;
 use sojourn_journey::customers::turn::BareFate;
 use sojourn_journey::executions::decide::{Gate, Moment, PANICKED, skip};
+use sojourn_journey::executions::enter::Start;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -37,7 +38,7 @@ impl AwakeCustomer {
         context: PartContext<'_>,
         key: ExecutionKey,
         pending: Option<Arc<Execution>>,
-        start: Option<StartExecution>,
+        start: Option<Start>,
     ) -> Result<(DecisionPart, Option<Arc<Execution>>), Reply> {
         let instance = key.instance.as_deref();
         let refused = |key: ExecutionKey, reason: String| {
@@ -45,7 +46,7 @@ impl AwakeCustomer {
             DecisionPart::bare(key.journey, key.instance, run, BareFate::Refused(reason))
         };
         let quarantined =
-            self.known.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
+            self.state.known.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
         if let Some(q) = quarantined {
             let reason = format!("quarantined at log index {}: {}", q.index, q.why);
             return Ok((refused(key, reason), None));
@@ -63,7 +64,8 @@ impl AwakeCustomer {
         };
         let mut target = None;
         if let (Some(asked), Some(execution)) = (migration::asked_by(context.input), &pending) {
-            let prepared = self.migration_target(context, asked, compiled, execution);
+            let prepared =
+                migration::migration_target(&self.state, context, asked, compiled, execution);
             target = Some(Box::new(Box::pin(prepared).await?));
         }
         let allowance = context.workspace.allowance.as_ref().filter(|_| !context.moment.history);
@@ -89,7 +91,7 @@ impl AwakeCustomer {
             if let Some(place) = awake {
                 // Release the actor, because its state would lack this event.
                 let (_, actor) = self.executions.swap_remove(place);
-                self.session.executions.release(actor);
+                self.state.session.executions.release(actor);
             }
             return Ok((DecisionPart::new(key, vec![event]), None));
         }
@@ -97,7 +99,7 @@ impl AwakeCustomer {
         let place = match awake {
             Some(place) => place,
             None => {
-                let Some(actor) = self.session.executions.acquire().await else {
+                let Some(actor) = self.state.session.executions.acquire().await else {
                     return until_dropped().await;
                 };
                 self.executions.push((key.clone(), actor));
@@ -128,7 +130,7 @@ impl AwakeCustomer {
             self.executions.swap_remove(place);
         } else if matches!(&answer, Some(Ok(decided)) if has_ended(decided)) {
             let (_, actor) = self.executions.swap_remove(place);
-            self.session.executions.release(actor);
+            self.state.session.executions.release(actor);
         }
         match answer {
             Some(Ok(Decided { events, after })) => {

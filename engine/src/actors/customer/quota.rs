@@ -4,7 +4,7 @@
 //! Entries, commands and action results never wait: they cannot be stored in an execution's queue,
 //! so a restart could lose them. Imported history is exempt.
 
-use super::AwakeCustomer;
+use super::state::PendingState;
 use crate::catalog::WorkspaceView;
 use crate::quota::{Allowance, Daily};
 use crate::request::{ExecutionKey, Input, Reply};
@@ -28,14 +28,7 @@ pub(super) fn can_wait(input: &Input, execution: &Execution) -> bool {
         Input::Signal { signal, .. } => execution.has_room_for(signal),
         Input::Timer { .. } => true,
         Input::Release { .. } => execution.has_waiting(),
-        Input::Command { .. }
-        | Input::ActionResult { .. }
-        | Input::Link(_)
-        | Input::RepairTime
-        | Input::Audiences
-        | Input::BackdateConsent
-        | Input::Expire(_)
-        | Input::Evict => false,
+        _ => false,
     }
 }
 
@@ -44,22 +37,30 @@ pub(super) fn explain_waiting(workspace: &WorkspaceView, input: &Input, changes:
     if let (Some(allowance), Input::Signal { .. }) = (&workspace.allowance, input)
         && changes.executions.iter().any(|after| owes_release(after))
     {
-        (changes.notes).extend(allowance.explain(Daily::Moves, changes.moment.at));
+        changes.notes.extend(allowance.explain(Daily::Moves, changes.moment.at));
     }
 }
 
-impl AwakeCustomer {
+/// Keeps one customer's signals in order while the quota delays their executions.
+#[derive(Default)]
+pub(super) struct BacklogGuard {
+    /// The execution whose queue last rejected a signal.
+    backlogged: Option<ExecutionKey>,
+}
+
+impl BacklogGuard {
     /// Rejects a signal that cannot safely queue behind the inputs that the quota has delayed, for
     /// example because the queue is full. The sender then retries it.
-    pub(super) fn check_backlog(
+    pub(super) fn check(
         &mut self,
+        state: &PendingState,
         workspace: &WorkspaceView,
         turn: &Turn,
         signal: &Signal,
     ) -> Result<(), Reply> {
-        let customer = turn.customer();
+        let customer = turn.planned_customer();
         let at = turn.changes.moment.at;
-        let (Some(allowance), Some(known)) = (&workspace.allowance, &self.known) else {
+        let (Some(allowance), Some(known)) = (&workspace.allowance, &state.known) else {
             return Ok(());
         };
         // Never reject an opt-out: other journeys would keep sending messages until it was retried.

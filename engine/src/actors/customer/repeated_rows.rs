@@ -4,8 +4,8 @@
 //! The receipt index covers only one record and the deduplication window. [`old_ids`] finds older
 //! IDs.
 
-use super::AwakeCustomer;
 use super::past::unread;
+use super::state::PendingState;
 use crate::history::id_hash;
 use crate::linking::{Answer, Step};
 use crate::past::{self, old_ids};
@@ -35,72 +35,78 @@ pub(super) fn row_of(input: &Input) -> Option<&v1::Signal> {
     }
 }
 
-impl AwakeCustomer {
+impl KnownRows {
     /// If `row` is a duplicate, returns the original's receipt. Searches where the receipt index
     /// does not reach: this record's older history, and the records merged into it.
-    pub(super) async fn repeated_row(
+    pub(super) async fn find_original(
         &mut self,
+        state: &PendingState,
         row: &v1::Signal,
         content: u64,
     ) -> Result<Option<v1::Receipt>, Reply> {
-        let own = self.old_receipt(id_hash(self.me.hash, &row.source, &row.id), content).await?;
-        let merged = self.living().filter(|known| {
+        let own = old_receipt(state, id_hash(state.me.hash, &row.source, &row.id), content).await?;
+        let merged = state.living().filter(|known| {
             own.is_none()
                 && known.customer.may_have_merged(&row.r#type)
-                && self.context.has(Feature::WholeHistory)
+                && state.context.has(Feature::WholeHistory)
         });
         let Some(customer) = merged.map(|known| known.customer.clone()) else {
             return Ok(own);
         };
         for link in &customer.links.linked {
             let merge = (link.identifier.clone(), link.revision);
-            if self.rows.empty.contains(&merge) {
+            if self.empty.contains(&merge) {
                 continue;
             }
             let source = row.source.clone();
             let id = row.id.clone();
             let step = Step::FirstCopy(stored::FirstCopyRequest { source, id, content });
-            let answer = past::ask(&self.context, &self.me.workspace, &link.identifier, step).await;
+            let answer =
+                past::ask(&state.context, &state.me.workspace, &link.identifier, step).await;
             match answer.map_err(unread)? {
                 Answer::FirstCopy(Some(receipt)) => return Ok(Some(*receipt)),
                 Answer::FirstCopy(None) => {}
-                Answer::No => self.rows.empty.push(merge),
+                Answer::No => self.empty.push(merge),
                 _ => return Err(unread(ReadError::Elsewhere)),
             }
         }
         Ok(None)
     }
+}
 
-    /// Looks up the original of an imported row, on behalf of the customer that this record was
-    /// merged into.
-    pub(super) async fn first_copy(
-        &mut self,
-        wanted: &stored::FirstCopyRequest,
-    ) -> Result<Answer, Reply> {
-        if self.living().is_none_or(|known| known.recent.is_empty()) {
-            return Ok(Answer::No);
-        }
-        let id = id_hash(self.me.hash, &wanted.source, &wanted.id);
-        let receipt = match self.first_receipt(id, wanted.content).map_err(unread)? {
-            None => self.old_receipt(id, wanted.content).await?,
-            found => found,
-        };
-        Ok(Answer::FirstCopy(receipt.map(Box::new)))
+/// Looks up the original of an imported row, on behalf of the customer that this record was
+/// merged into.
+pub(super) async fn first_copy(
+    state: &PendingState,
+    wanted: &stored::FirstCopyRequest,
+) -> Result<Answer, Reply> {
+    if state.living().is_none_or(|known| known.recent.is_empty()) {
+        return Ok(Answer::No);
     }
+    let id = id_hash(state.me.hash, &wanted.source, &wanted.id);
+    let receipt = match state.first_receipt(id, wanted.content).map_err(unread)? {
+        None => old_receipt(state, id, wanted.content).await?,
+        found => found,
+    };
+    Ok(Answer::FirstCopy(receipt.map(Box::new)))
+}
 
-    async fn old_receipt(&self, id: u128, content: u64) -> Result<Option<v1::Receipt>, Reply> {
-        let Some(record) = self.living().filter(|known| known.recent_overflowed) else {
-            return Ok(None);
-        };
-        let from = record.complete_from();
-        let now = self.now();
-        if self.context.old_ids.lock().rules_out(self.me.hash, id, now) {
-            return Ok(None);
-        }
-        let found = self.read(move |shard, hash| old_ids::find(shard, hash, from, id, now));
-        Ok(found.await?.map(|(index, first)| {
-            let receipt = receipt::of(&first, self.context.shard, index);
-            receipt::duplicate(receipt, first.content != content)
-        }))
+async fn old_receipt(
+    state: &PendingState,
+    id: u128,
+    content: u64,
+) -> Result<Option<v1::Receipt>, Reply> {
+    let Some(record) = state.living().filter(|known| known.recent_overflowed) else {
+        return Ok(None);
+    };
+    let from = record.complete_from();
+    let now = state.now();
+    if state.context.old_ids.lock().rules_out(state.me.hash, id, now) {
+        return Ok(None);
     }
+    let found = state.read(move |shard, hash| old_ids::find(shard, hash, from, id, now));
+    Ok(found.await?.map(|(index, first)| {
+        let receipt = receipt::of(&first, state.context.shard, index);
+        receipt::duplicate(receipt, first.content != content)
+    }))
 }

@@ -1,24 +1,33 @@
-//! Loads and evicts a customer's record, reads its committed state, and finds the receipts of
-//! repeated requests.
+//! A customer's *pending state*: the record as it will be once all proposed decisions have been
+//! applied.
 
-use super::draft::Response;
-use super::{AwakeCustomer, Fault};
+use super::draft::Draft;
+use super::past::PastReader;
+use crate::actors::session::Session;
 use crate::bugs;
 use crate::convert::Unreadable;
+use crate::convert::value::identifier_to;
 use crate::erasure::tombstone;
 use crate::history::{command_hash, id_hash};
-use crate::linking::Step;
-use crate::request::{CustomerKey, Input, Reply, Request};
+use crate::linking::Answer;
+use crate::linking::record::RecordState;
+use crate::linking::route::Resolved;
+use crate::request::{CustomerKey, Input, MergeStep, Reply};
 use crate::shard::context::ShardContext;
-use crate::shard::customer::{Bucket, CustomerState, DecisionId};
+use crate::shard::customer::{Bucket, CustomerState, DecisionId, Recent, customer_of};
+use crate::shard::decision::Decision;
 use crate::shard::read::{self, ReadError};
+use crate::shard::receipt;
 use crate::shard::state::Lookup;
-use crate::shard::{receipt, retention};
+use bytes::Bytes;
+use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::customer::Customer;
+use sojourn_journey::customers::turn::{Changes, InOrder};
 use sojourn_journey::data::time::Time;
+use sojourn_journey::executions::decide::Moment;
+use sojourn_journey::executions::evolve::evolve;
 use sojourn_journey::executions::execution::Execution;
-use sojourn_journey::feature::Feature;
-use sojourn_proto::stored::{self, cause::Cause};
+use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1;
 use std::sync::Arc;
 
@@ -37,20 +46,55 @@ pub(super) enum Unread {
     Until(DecisionId),
 }
 
-impl AwakeCustomer {
-    /// Loads the pending state from the committed record, unless it is already loaded.
-    pub(super) async fn load(&mut self) -> Result<(), Reply> {
+/// One record's pending state, with access to its committed state and its history. It cannot
+/// propose decisions or reach the executions' actors.
+pub(super) struct PendingState {
+    pub me: CustomerKey,
+    pub context: Arc<ShardContext>,
+    pub session: Arc<Session>,
+    /// The record as it will be once all decisions are applied; `None` if this key has no record.
+    pub known: Option<CustomerState>,
+    /// Whether `known` is an empty placeholder for an erased record.
+    pub is_vacant: bool,
+    /// The encoded records with this customer's hash, if they had been evicted to disk. The next
+    /// decision includes them, so that every replica can load them without reading the disk.
+    pub returning: Option<Bytes>,
+    pub unread: Unread,
+    /// The summary of the customer's earlier signals, and the catalog position that it was read
+    /// for.
+    pub recalled: Option<(u64, Activity)>,
+}
+
+impl PendingState {
+    /// Creates a state that has yet to be [loaded](Self::load).
+    pub(super) fn new(me: CustomerKey, session: Arc<Session>) -> PendingState {
+        PendingState {
+            me,
+            context: session.context.clone(),
+            session,
+            known: None,
+            is_vacant: false,
+            returning: None,
+            unread: Unread::Woken,
+            recalled: None,
+        }
+    }
+
+    /// Loads the pending state from the committed record, unless it is already loaded. Returns
+    /// whether it had to wait for the record to be read.
+    pub(super) async fn load(&mut self) -> Result<bool, Reply> {
         if matches!(self.unread, Unread::Woken) {
             self.unread = self.wake().map_err(Reply::internal)?;
         }
         match self.unread {
-            Unread::No | Unread::Woken => return Ok(()),
+            Unread::No | Unread::Woken => return Ok(false),
             // Don't wait for the eviction. If it takes effect, the next decision is ignored because
             // the record is no longer in memory, and its request is decided again.
-            Unread::Left(by) if self.context.pending.waits(by) => return Ok(()),
+            Unread::Left(by) if self.context.pending.waits(by) => return Ok(false),
             Unread::Until(before) => self.await_decision(Some(before)).await,
             Unread::Left(_) | Unread::Evicted => {}
         }
+
         let (bucket, returning) = Box::pin(self.session.reloads.read(&self.context, self.me.hash))
             .await
             .map_err(Reply::Internal)?;
@@ -60,9 +104,11 @@ impl AwakeCustomer {
             let packed = Arc::from(&packed[..]);
             self.context.state.lock().opened.keep(hash, packed, bucket);
         }
-        self.rows = Default::default();
-        (self.returning, self.recalled, self.unread) = (returning, None, Unread::No);
-        Ok(())
+
+        self.returning = returning;
+        self.recalled = None;
+        self.unread = Unread::No;
+        Ok(true)
     }
 
     /// Loads the committed record if it is in memory and no pending decision can still change it.
@@ -125,12 +171,18 @@ impl AwakeCustomer {
     ) -> Result<T, Reply> {
         let context = self.context.clone();
         let hash = self.me.hash;
-        let executor = &self.context.env.executor;
-        executor
+        self.context
+            .env
+            .executor
             .blocking(move || read(&context, hash))
             .await
             .map_err(Reply::Internal)?
             .map_err(Reply::internal)
+    }
+
+    /// A reader of the customer's earlier signals.
+    pub(super) fn past(&self) -> PastReader<'_> {
+        PastReader::new(self)
     }
 
     /// The committed records of the customer's hash. Unlike the pending record, they have traces.
@@ -145,23 +197,6 @@ impl AwakeCustomer {
         })
     }
 
-    /// Replies to a duplicate request with its original receipt. Returns the request if it is not a
-    /// duplicate.
-    pub(super) fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, Fault> {
-        let Some(id) = self.id_of(&request.input) else {
-            return Ok(Some(request));
-        };
-        let Err(request) = self.context.pending.follow(id, request) else {
-            return Ok(None);
-        };
-        match self.first_receipt(id, request.content()) {
-            Ok(None) => return Ok(Some(request)),
-            Ok(Some(receipt)) => request.reply(Reply::Receipt(receipt)),
-            Err(error) => _ = self.respond(request, Err(Reply::internal(error)))?,
-        }
-        Ok(None)
-    }
-
     /// The input's deduplication key, if it has one.
     pub(super) fn id_of(&self, input: &Input) -> Option<u128> {
         match input {
@@ -171,7 +206,7 @@ impl AwakeCustomer {
             },
             Input::Command { command, .. } => Some(command_hash(self.me.hash, &command.id)),
             Input::Link(step) => match &**step {
-                Step::Read(id) if !id.is_empty() => Some(command_hash(self.me.hash, id)),
+                MergeStep::Read(id) if !id.is_empty() => Some(command_hash(self.me.hash, id)),
                 _ => None,
             },
             _ => None,
@@ -199,30 +234,140 @@ impl AwakeCustomer {
         }))
     }
 
-    /// Evicts a record that has been idle for the deduplication window, or expires the history of
-    /// an evicted one.
-    pub(super) async fn evict(&mut self) -> Result<Response, Reply> {
-        let now = self.now();
-        let packed = self.returning.as_ref();
-        let long_ago = Time(now.0.saturating_sub(self.context.dedup_window.0));
-        let remainder = packed.and_then(|packed| retention::remainder(&self.context, packed));
-        let is_here = packed.is_none();
-        let expires = remainder.is_some();
-        let record = match &self.known {
-            // Update the audiences first, because they cannot read the history once it has expired.
-            Some(_) if expires => self.caught_up(true).await?,
-            Some(known) if is_here && known.is_idle() && known.last_at < long_ago => known.clone(),
-            _ => return Ok(Response::unchanged()),
+    /// The time of the next decision, which is never before the record's last decision. Even while
+    /// the shard's time is being repaired, a new opt-out must not look older than the consent that
+    /// it withdraws.
+    pub(super) fn now(&self) -> Time {
+        let at = self.session.at();
+        self.living().map_or(at, |known| at.max(known.last_at))
+    }
+
+    /// Whether the record is a live customer, rather than erased, frozen or merged into another.
+    pub(super) fn is_customer(&self) -> bool {
+        self.living().is_some_and(|known| known.linking.state == RecordState::Customer)
+    }
+
+    /// The answer of a record that is frozen or merged into another; `None` for a live customer.
+    pub(super) fn elsewhere(&self) -> Option<Answer> {
+        match &self.known.as_ref()?.linking.state {
+            RecordState::Customer => None,
+            RecordState::Frozen(_) => Some(Answer::Busy),
+            RecordState::Pointer { to, .. } => Some(Answer::Pointer(to.clone())),
+        }
+    }
+
+    pub(super) fn resolved(&self) -> Resolved {
+        let Some(record) = &self.known else {
+            return Resolved {
+                customer: Arc::new(Customer::new(self.me.key.clone())),
+                revision: 0,
+                last_at: Time(0),
+            };
         };
-        let active_at =
-            if self.context.has(Feature::CustomerRetention) { record.last_activity().0 } else { 0 };
-        self.returning = remainder;
-        let cause = Cause::Leave(stored::LeaveCause { expires, active_at, ..Default::default() });
-        Ok(Response::Decision(self.draft(cause, record.customer)))
+        let has_expired = self.returning.is_some() && record.recent.is_empty();
+        Resolved {
+            customer: record.customer.clone(),
+            revision: record.linking.revision,
+            last_at: if has_expired { Time(0) } else { record.last_at },
+        }
+    }
+
+    /// Whether all of this customer's decisions have been applied by now.
+    pub(super) fn is_applied(&self) -> Result<bool, Unreadable> {
+        let Some(last) = self.last() else {
+            return Ok(true);
+        };
+        let look = self.context.state.lock().look(self.me.hash)?;
+        Ok(match look {
+            Lookup::Nobody => false,
+            Lookup::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
+            // An evicted record is current only if this customer has loaded it from disk. Otherwise
+            // the next request loads it.
+            Lookup::Evicted { .. } => self.returning.is_some(),
+        })
+    }
+
+    /// The pending record, with `trace` and `first_index` copied from the committed one. Those
+    /// fields change only when decisions are applied, so the caller must first wait for pending
+    /// decisions.
+    pub(super) fn traced_record(&self) -> Result<CustomerState, Reply> {
+        let mut record = self.record();
+        let bucket = self.committed().map_err(Reply::internal)?;
+        if let Some(committed) = customer_of(&bucket, &self.me.workspace, &self.me.key) {
+            record.trace = committed.trace.clone();
+            record.first_index = committed.first_index;
+        }
+        Ok(record)
+    }
+
+    /// The receipt of a signal that is not recorded.
+    pub(super) fn unrecorded(
+        &self,
+        sent: &v1::Signal,
+        moment: Moment,
+        notes: Vec<String>,
+    ) -> v1::Receipt {
+        v1::Receipt {
+            signal_id: sent.id.clone(),
+            source: sent.source.clone(),
+            customer: Some(identifier_to(&self.me.key)),
+            position: Some(v1::Position {
+                shard: self.context.shard.into(),
+                index: self.context.state.lock().applied,
+            }),
+            at: moment.at.0,
+            occurred: moment.occurred.0,
+            no_match: true,
+            notes,
+            ..v1::Receipt::default()
+        }
+    }
+
+    /// Starts an empty draft for a decision that does not run the journey rules, such as an
+    /// eviction.
+    pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> Draft {
+        Draft {
+            cause,
+            changes: Changes::new(customer, Moment::now(self.now())),
+            content: 0,
+            catalog: self.context.view().position,
+            record: None,
+        }
+    }
+
+    /// Advances the pending state to what it will be once the decision is applied.
+    pub(super) fn take_over(&mut self, decision: &Decision) {
+        let Some(outcome) = &decision.outcome else {
+            return;
+        };
+        let known = self.known.get_or_insert_with(|| blank(&self.me));
+        known.customer = outcome.customer.clone();
+        self.is_vacant = false;
+        known.last = Some(decision.id);
+        if !decision.is_passive() {
+            known.last_at = decision.at;
+            known.active_at = decision.active_at();
+        }
+        if let Some(hash) = decision.id_hash {
+            known.remember(Recent { hash, index: 0 });
+        }
+        Changes::update(&mut known.executions, &outcome.executions);
+        // Skipped executions are not in the outcome, so they still lack their event.
+        let all = &mut known.executions;
+        let mut search = InOrder::default();
+        for part in &decision.parts {
+            if let Some(event) = part.unmatched()
+                && let Some(place) =
+                    search.position(all, |e| e.is_run(&part.journey, &part.instance, part.run))
+                && all[place].next == event.number
+            {
+                evolve(Arc::make_mut(&mut all[place]), event);
+            }
+        }
     }
 }
 
 /// An empty record, for a customer that does not exist yet.
-pub(super) fn blank(who: &CustomerKey) -> CustomerState {
+fn blank(who: &CustomerKey) -> CustomerState {
     CustomerState::new(who.workspace.to_string(), Customer::new(who.key.clone()), 0)
 }

@@ -2,13 +2,14 @@
 //! needs, asks the executions' actors, and drafts the decision on its outcome.
 
 use super::AwakeCustomer;
+use super::corrected_time::{CorrectedTime, corrected_time};
 use super::draft::{Draft, Response, sweep};
+use super::fetch::fetch;
 use super::part::PartContext;
 use crate::catalog::{View, WorkspaceView};
 use crate::convert::event::by_to;
 use crate::convert::signal::signal_to;
 use crate::convert::state::execution_to;
-use crate::convert::value::identifier_to;
 use crate::linking::Answer;
 use crate::messages::delivery;
 use crate::request::{Input, Reply};
@@ -17,6 +18,7 @@ use sojourn_journey::customers::turn::{
     self, Changes, Context, Fetched, InOrder, Need, Outcome, Prepared, Record, Replay, Turn,
 };
 use sojourn_journey::data::reason::WOKEN;
+use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::decide::Moment;
 use sojourn_journey::executions::event::By;
@@ -33,20 +35,20 @@ impl AwakeCustomer {
         sent: &Arc<Input>,
         input: turn::Input<'_>,
     ) -> Result<Response, Reply> {
-        if let Some(replay) = Replay::before(input, self.unsettled()) {
+        if let Some(replay) = Replay::before(input, self.state.unsettled()) {
             let unwoken = |all: &[Arc<Execution>]| all.iter().filter(|e| e.awaits_wake()).count();
-            let before = unwoken(self.unsettled());
+            let before = unwoken(self.state.unsettled());
             Box::pin(self.replay(replay)).await?;
             if matches!(input, turn::Input::Wake) {
-                let woken = before.saturating_sub(unwoken(self.unsettled()));
+                let woken = before.saturating_sub(unwoken(self.state.unsettled()));
                 return Ok(Response::Reply(Reply::Receipt(v1::Receipt {
                     notes: vec![format!("{WOKEN}{woken}")],
                     ..v1::Receipt::default()
                 })));
             }
         }
-        let moment = Moment::now(self.now());
-        match self.corrected_time(sent, input, moment.at) {
+        let moment = Moment::now(self.state.now());
+        match corrected_time(&self.state, sent, input, moment.at) {
             None => self.turn(sent, input, moment).await,
             Some(time) => Box::pin(self.turn_with_time(sent, time, moment)).await,
         }
@@ -59,66 +61,56 @@ impl AwakeCustomer {
         input: turn::Input<'_>,
         moment: Moment,
     ) -> Result<Response, Reply> {
-        let view = self.context.view();
-        let workspace = view.workspace_or_empty(&self.me.workspace);
+        let view = self.state.context.view();
+        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+
+        // Prepare the turn, fetching whatever it finds missing.
         let mut fetched = Fetched::default();
-        let mut notice = None;
         let prepared = loop {
             match self.prepare(&view, workspace, input, moment, &fetched) {
                 Ok(prepared) => break prepared,
-                Err(need) => Box::pin(self.fetch(need, input, &view, &mut fetched)).await?,
+                Err(need) => {
+                    Box::pin(fetch(&mut self.state, need, input, &view, &mut fetched)).await?
+                }
             }
         };
         let ended = fetched.ended.flatten();
+
+        // Ask the affected executions, and combine their answers.
+        let mut notice = None;
         let outcome = match prepared {
             Prepared::Done(outcome) => outcome,
             Prepared::Ask(mut turn) => {
-                notice = turn.notice().or(turn.waited()).map(|notice| {
-                    Arc::new(Input::Signal {
-                        sent: Box::new(signal_to(notice)),
-                        signal: Box::new(notice.clone()),
-                        content: 0,
-                        routing: None,
-                    })
-                });
+                notice = turn.notice().or(turn.waited()).map(internal_signal_input);
                 let sent = notice.as_ref().unwrap_or(sent);
                 if let Input::Signal { signal, .. } = &**sent
                     && !matches!(input, turn::Input::Enrol(..) | turn::Input::Release(_))
                 {
-                    self.check_backlog(workspace, &turn, signal)?;
+                    self.backlog.check(&self.state, workspace, &turn, signal)?;
                     check_readable(workspace, &signal.kind, !turn.planned().is_empty())?;
-                    self.date_new_consent(&mut turn.changes);
                 }
                 // Add an ended execution from history to the pending state only while it decides
                 // this input.
-                if let Some((known, ended)) = self.known.as_mut().zip(ended.clone()) {
+                if let Some((known, ended)) = self.state.known.as_mut().zip(ended.clone()) {
                     known.executions.push(ended);
                 }
                 let asked = self.ask_executions(&mut turn, sent, workspace).await;
-                if let Some((known, ended)) = self.known.as_mut().zip(ended.as_ref()) {
+                if let Some((known, ended)) = self.state.known.as_mut().zip(ended.as_ref()) {
                     known.executions.retain(|e| !Arc::ptr_eq(e, ended));
                 }
                 asked?;
                 super::quota::explain_waiting(workspace, sent, &mut turn.changes);
-                turn.finish(&self.me.workspace, workspace, input)
+                turn.finish(&self.state.me.workspace, workspace, input)
             }
         };
-        let Outcome::Changed(mut changes) = outcome else {
+        let Outcome::Changed(changes) = outcome else {
             return self.reply_to(sent, outcome, workspace, moment.at).map(Response::Reply);
         };
         if let Input::Signal { signal, sent, .. } = &**sent
             && changes.parts.is_empty()
             && !is_internal(&signal.kind)
         {
-            (self.context).no_match(&self.me.workspace, sent, moment.at, true);
-        }
-        // An action's result is decided even if a merged record's history is unavailable. Don't
-        // store memberships computed from that partial history; the audience sweep recomputes them.
-        if matches!(input, turn::Input::ActionResult { .. })
-            && fetched.fill.is_some_and(|fill| fill.is_partial)
-            && let Some(known) = &self.known
-        {
-            Arc::make_mut(&mut changes.customer).audiences = known.customer.audiences.clone();
+            self.state.context.no_match(&self.state.me.workspace, sent, moment.at, true);
         }
         // Record a signal that the turn produced only if it is an audience notice that reached a
         // journey. A signal that waited to enter a journey was already recorded when it arrived.
@@ -141,23 +133,24 @@ impl AwakeCustomer {
         moment: Moment,
         fetched: &Fetched,
     ) -> Result<Prepared, Need> {
-        let level = self.context.level();
+        let level = self.state.context.level();
         let context = Context {
-            workspace: &self.me.workspace,
+            workspace: &self.state.me.workspace,
             catalog: workspace,
-            key: &self.me.key,
-            record: self.known.as_ref().map(|known| Record {
+            key: &self.state.me.key,
+            record: self.state.known.as_ref().map(|known| Record {
                 customer: &known.customer,
                 executions: &known.executions,
                 last_at: known.last_at,
-                is_vacant: self.is_vacant,
+                is_vacant: self.state.is_vacant,
             }),
             moment: Moment { level, ..moment },
+            clock: Some(&self.state.context.env.clock),
             is_swept: &|| {
-                let sweeps = &self.context.state.lock().audiences;
-                sweeps.is_swept(&self.me.workspace, workspace.audiences.fingerprint())
+                let sweeps = &self.state.context.state.lock().audiences;
+                sweeps.is_swept(&self.state.me.workspace, workspace.audiences.fingerprint())
             },
-            activity: match &self.recalled {
+            activity: match &self.state.recalled {
                 Some((position, activity)) if *position == view.position => Some(activity),
                 _ => None,
             },
@@ -172,11 +165,11 @@ impl AwakeCustomer {
         input: &Arc<Input>,
         workspace: &WorkspaceView,
     ) -> Result<(), Reply> {
-        let moment = Moment { level: self.context.level(), ..turn.changes.moment };
+        let moment = Moment { level: self.state.context.level(), ..turn.changes.moment };
         let mut search = InOrder::default();
         while let Some(asked) = turn.next_question() {
             let key = asked.execution;
-            let all = self.unsettled();
+            let all = self.state.unsettled();
             let place = search.position(all, |e| e.is_run(&key.journey, &key.instance, key.run));
             let pending = place.map(|place| all[place].clone());
             let context = PartContext {
@@ -203,10 +196,10 @@ impl AwakeCustomer {
         Ok(match (outcome, input) {
             (Outcome::Unrecorded(notes), Input::Signal { signal, sent, .. }) => {
                 check_readable(workspace, &signal.kind, false)?;
-                self.context.no_match(&self.me.workspace, sent, at, false);
+                self.state.context.no_match(&self.state.me.workspace, sent, at, false);
                 Reply::Receipt(v1::Receipt {
                     time_ahead: signal.time > Some(at),
-                    ..self.unrecorded(sent, Moment::of(signal, at), notes)
+                    ..self.state.unrecorded(sent, Moment::of(signal, at), notes)
                 })
             }
             (Outcome::Duplicate, Input::Signal { signal, sent, .. }) => {
@@ -214,7 +207,7 @@ impl AwakeCustomer {
                     duplicate: true,
                     no_match: false,
                     position: None,
-                    ..self.unrecorded(sent, Moment::of(signal, at), Vec::new())
+                    ..self.state.unrecorded(sent, Moment::of(signal, at), Vec::new())
                 })
             }
             (Outcome::Skipped(why), _) => Reply::Link(Answer::Skipped(why.to_owned())),
@@ -222,29 +215,6 @@ impl AwakeCustomer {
             (Outcome::NotFound(why), _) => return Err(Reply::NotFound(why)),
             _ => Reply::Receipt(v1::Receipt::default()),
         })
-    }
-
-    /// The receipt of a signal that is not recorded.
-    pub(super) fn unrecorded(
-        &self,
-        sent: &v1::Signal,
-        moment: Moment,
-        notes: Vec<String>,
-    ) -> v1::Receipt {
-        v1::Receipt {
-            signal_id: sent.id.clone(),
-            source: sent.source.clone(),
-            customer: Some(identifier_to(&self.me.key)),
-            position: Some(v1::Position {
-                shard: self.context.shard.into(),
-                index: self.context.state.lock().applied,
-            }),
-            at: moment.at.0,
-            occurred: moment.occurred.0,
-            no_match: true,
-            notes,
-            ..v1::Receipt::default()
-        }
     }
 
     /// The stored form of a turn's input. `ended` is its execution, if that was read from history.
@@ -256,7 +226,7 @@ impl AwakeCustomer {
                 ..v1::Signal::clone(sent)
             });
         }
-        let id = changes.executions.first().map(|e| e.id(&self.me.workspace));
+        let id = changes.executions.first().map(|e| e.id(&self.state.me.workspace));
         let execution = id.map(|id| id.to_string()).unwrap_or_default();
         match input {
             Input::Command { command, .. } => Cause::Command(stored::CommandCause {
@@ -282,8 +252,11 @@ impl AwakeCustomer {
                 execution,
                 action,
                 attempt,
-                delivery: (self.known.as_ref())
-                    .and_then(|known| delivery::to_store(&self.context, known, input))
+                delivery: self
+                    .state
+                    .known
+                    .as_ref()
+                    .and_then(|known| delivery::to_store(&self.state.context, known, input))
                     .map(Into::into)
                     .unwrap_or_default(),
             }),
@@ -292,11 +265,43 @@ impl AwakeCustomer {
             _ => sweep("audiences", true),
         }
     }
+
+    /// Takes a signal's turn with a corrected time, and explains that time in the receipt.
+    async fn turn_with_time(
+        &mut self,
+        sent: &Input,
+        CorrectedTime { time, note }: CorrectedTime,
+        moment: Moment,
+    ) -> Result<Response, Reply> {
+        let mut corrected = Arc::new(sent.clone());
+        if let Input::Signal { signal, sent, .. } = Arc::make_mut(&mut corrected) {
+            signal.time = Some(time);
+            sent.time = Some(time.0);
+        }
+        let input = turn_input(&corrected)?;
+        let mut response = self.turn(&corrected, input, moment).await?;
+        match &mut response {
+            Response::Decision(draft) => draft.changes.notes.push(note),
+            Response::Reply(Reply::Receipt(receipt)) => receipt.notes.push(note),
+            Response::Reply(_) => {}
+        }
+        Ok(response)
+    }
+}
+
+/// Wraps a signal that the turn itself has produced, so that it can be sent to actors and recorded.
+fn internal_signal_input(signal: &Signal) -> Arc<Input> {
+    Arc::new(Input::Signal {
+        sent: Box::new(signal_to(signal)),
+        signal: Box::new(signal.clone()),
+        content: 0,
+        routing: None,
+    })
 }
 
 /// Converts an internally built signal, command or action result for the journey rules.
 pub(super) fn turn_input(sent: &Input) -> Result<turn::Input<'_>, Reply> {
-    (sent.for_turn()).ok_or_else(|| Reply::internal("the input has no turn"))
+    sent.for_turn().ok_or_else(|| Reply::internal("the input has no turn"))
 }
 
 /// Rejects a signal that may concern a journey which this build cannot compile. Acknowledging the

@@ -1,7 +1,7 @@
 //! Decides the steps of an unlink. Each signal stays with the record that received it, so both
 //! resulting customers recount their signals from history.
 
-use super::{AwakeCustomer, Response};
+use super::{Linker, Response};
 use crate::actors::customer::past::unread;
 use crate::convert::linking::{link_to, merge_from, merge_to, packed_to};
 use crate::convert::value::identifier_from;
@@ -10,26 +10,24 @@ use crate::linking::Answer;
 use crate::linking::record::RecordState;
 use crate::past::Reading;
 use crate::request::Reply;
-use crate::shard::customer::CustomerState;
 use sojourn_journey::customers::activity::{Activity, Occurrences};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{self, link_step};
 use std::sync::Arc;
 
-impl AwakeCustomer {
+impl Linker<'_> {
     pub(super) async fn unlink(
         &mut self,
-        record: CustomerState,
         request: &stored::UnlinkIdentifier,
     ) -> Result<Response, Reply> {
         let identifier = identifier_from(
             need(request.identifier.clone(), "an identifier").map_err(Reply::internal)?,
         );
-        if self.elsewhere().is_some() || !record.customer.owns(&identifier) {
+        if self.state.elsewhere().is_some() || !self.record.customer.owns(&identifier) {
             return Ok(Answer::No.into());
         }
-        let links = match (*record.customer).clone().unlink(&identifier) {
+        let links = match (*self.record.customer).clone().unlink(&identifier) {
             Ok(links) => links,
             Err(reason) => return Ok(Answer::Refused(reason).into()),
         };
@@ -37,18 +35,18 @@ impl AwakeCustomer {
             need(links.first(), "the link of an identifier").map_err(Reply::internal)?.revision;
         let merge = Some(merge_to(&identifier, revision));
         let stored_links = links.iter().map(link_to).collect();
-        let detached = Customer::detached(identifier, links, record.customer.consent());
-        let mut leaving = Reading::for_types(&self.context, &detached);
-        if self.context.has(Feature::WholeHistory) {
+        let detached = Customer::detached(identifier, links, self.record.customer.consent());
+        let mut leaving = Reading::for_types(&self.state.context, &detached);
+        if self.state.context.has(Feature::WholeHistory) {
             leaving.include(detached.key.clone());
         }
-        leaving.read_others(&self.context, &self.me.workspace).await.map_err(unread)?;
+        leaving.read_others(&self.state.context, &self.state.me.workspace).await.map_err(unread)?;
         // A first or last signal time outside the range of the unlinked records' signals must
         // belong to the remaining customer. Keep it, since `retention.ended` may have deleted the
         // signal itself.
         let mut staying = Activity::default();
         for (kind, theirs) in &leaving.collector.0.signals {
-            let known = record.customer.activity.signals.get(kind).into_iter();
+            let known = self.record.customer.activity.signals.get(kind).into_iter();
             for time in known.flat_map(|seen| [seen.first, seen.last]) {
                 if !(theirs.first..=theirs.last).contains(&time) {
                     staying.record(kind, Occurrences::at(time));
@@ -62,33 +60,38 @@ impl AwakeCustomer {
             by: request.by.clone(),
             detach: Some(stored::Detach {
                 merge,
-                packed: packed_to(Arc::new(detached), Vec::new(), self.now()),
+                packed: packed_to(Arc::new(detached), Vec::new(), self.state.now()),
                 command_id: request.command_id.clone(),
             }),
         };
-        let mut response = self.take(record, link_step::Step::Unlink(step), "");
+        let mut response = self.draft_step(link_step::Step::Unlink(step), "");
         if let Ok(Response::Decision(draft)) = &mut response {
             draft.changes.add_activity(&staying);
         }
         self.recount(response.map_err(Reply::internal)?, Some(&types)).await
     }
 
-    pub(super) async fn detach(
-        &mut self,
-        record: CustomerState,
-        detach: &stored::Detach,
-    ) -> Result<Response, Reply> {
+    pub(super) async fn detach(&mut self, detach: &stored::Detach) -> Result<Response, Reply> {
         let (_, merge) = merge_from(detach.merge.clone()).map_err(Reply::internal)?;
-        match record.linking.state {
+        match self.record.linking.state {
             RecordState::Pointer { revision, .. } if revision == merge => {
                 let step = link_step::Step::Detach(detach.clone());
-                let response = self.take(record, step, &detach.command_id);
+                let response = self.draft_step(step, &detach.command_id);
                 self.recount(response.map_err(Reply::internal)?, None).await
             }
             // The merge has not finished here yet, or this owner is out of date.
-            _ if record.linking.revision <= merge => Ok(Answer::Busy.into()),
+            _ if self.record.linking.revision <= merge => Ok(Answer::Busy.into()),
             _ => Ok(Answer::No.into()),
         }
+    }
+
+    pub(super) fn detached(&self, merge: &stored::MergeId) -> Result<Response, Unreadable> {
+        let mut owed = self.record.linking.detaches.iter();
+        if !owed.any(|detach| detach.merge.as_ref() == Some(merge)) {
+            return Ok(Answer::No.into());
+        }
+        let step = link_step::Step::Detached(merge.clone());
+        self.draft_step(step, "")
     }
 
     /// Recounts the customer's signals of these `types` after an unlink, and adds the new activity
@@ -102,11 +105,11 @@ impl AwakeCustomer {
         let Response::Decision(mut draft) = response else {
             return Ok(response);
         };
-        self.recalled = None;
-        let context = &*self.context;
-        let view = self.context.view();
+        self.state.recalled = None;
+        let context = &*self.state.context;
+        let view = self.state.context.view();
         let changes = &mut draft.changes;
-        let workspace = view.workspace_or_empty(&self.me.workspace);
+        let workspace = view.workspace_or_empty(&self.state.me.workspace);
         let watchers = &workspace.watchers;
         let audiences = &workspace.audiences;
         let now = changes.moment.at;
@@ -115,41 +118,31 @@ impl AwakeCustomer {
         }
         if context.has(Feature::WholeHistory) {
             let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
-            let mut record = self.traced_record()?;
+            let mut record = self.state.traced_record()?;
             let reading = Reading::for_types(context, &changes.customer);
-            let mut seen = self.read_all(reading, &record).await?.collector.0;
+            let mut seen = self.state.past().read_all(reading, &record).await?.collector.0;
             seen.signals.retain(|kind, _| is_wanted(kind));
             changes.add_activity(&seen);
             if !watchers.is_current(&changes.customer.activity) {
                 let reading = Reading::for_activity(context, watchers, &changes.customer);
-                changes.add_activity(&self.read_all(reading, &record).await?.collector.activity);
+                changes.add_activity(
+                    &self.state.past().read_all(reading, &record).await?.collector.activity,
+                );
             }
-            (record.customer, record.last_at) = (changes.customer.clone(), now);
+            record.customer = changes.customer.clone();
+            record.last_at = now;
             let fill =
                 audiences.refill(&record.customer, now, |measure| is_wanted(&measure.signal_type));
-            let fill = self.refill(fill, &record).await?;
+            let fill = self.state.past().refill(fill, &record).await?;
             audiences.recount(Arc::make_mut(&mut changes.customer), fill);
         }
         // The definitions may have changed during the reads.
         let newest = context.view();
-        let audiences = &newest.workspace_or_empty(&self.me.workspace).audiences;
+        let audiences = &newest.workspace_or_empty(&self.state.me.workspace).audiences;
         Ok(if audiences.is_empty() || audiences.is_current(&changes.customer) {
             Response::Decision(draft)
         } else {
             Answer::Busy.into()
         })
-    }
-
-    pub(super) fn detached(
-        &self,
-        record: CustomerState,
-        merge: &stored::MergeId,
-    ) -> Result<Response, Unreadable> {
-        let mut owed = record.linking.detaches.iter();
-        if !owed.any(|detach| detach.merge.as_ref() == Some(merge)) {
-            return Ok(Answer::No.into());
-        }
-        let step = link_step::Step::Detached(merge.clone());
-        self.take(record, step, "")
     }
 }

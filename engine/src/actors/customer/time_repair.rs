@@ -1,0 +1,157 @@
+//! Repairs the times that a wrong clock left in the future.
+//!
+//! The true time of future-dated consent is lost, so it is backdated to the earliest time at which
+//! it can have been given. That is an ordinary change of an attribute, which replicas of every
+//! release apply alike.
+
+use super::draft::{Draft, Response, sweep};
+use super::state::PendingState;
+use crate::request::{Input, Reply};
+use crate::shard::customer::CustomerState;
+use crate::shard::decision::{BACKDATED_CONSENT, Decision, TIME_REPAIR};
+use crate::shard::read::{self, ReadError};
+use sojourn_journey::customers::contact::consent::{
+    self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
+};
+use sojourn_journey::customers::customer::{Attribute, CustomerChange};
+use sojourn_journey::customers::plan::Catalog;
+use sojourn_journey::customers::turn::future_consent::future_consent_time;
+use sojourn_journey::data::time::Time;
+use sojourn_journey::data::value::Value;
+use sojourn_journey::executions::decide::{Moment, repair_time};
+use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
+use sojourn_proto::v1;
+use std::sync::Arc;
+
+/// The repair of one record.
+pub(super) struct TimeRepair<'a> {
+    state: &'a PendingState,
+    /// The pending record, with up-to-date memberships.
+    record: CustomerState,
+}
+
+impl<'a> TimeRepair<'a> {
+    pub(super) fn new(state: &'a PendingState, record: CustomerState) -> Self {
+        TimeRepair { state, record }
+    }
+
+    /// Moves the future-dated times in the record and its executions back to the node's current
+    /// time.
+    pub(super) fn rewind(self) -> Result<Response, Reply> {
+        let now = self.state.context.env.clock.now();
+        if self.state.living().is_none_or(|known| known.changed_at() <= now) {
+            return Ok(Response::unchanged());
+        }
+
+        let mut draft = self.draft_backdating(TIME_REPAIR, Some(now))?;
+        let view = self.state.context.view();
+        let changes = &mut draft.changes;
+        let workspace = view.workspace_or_empty(&self.state.me.workspace);
+        changes.moment = Moment::now(now);
+        if self.state.is_customer() {
+            workspace.audiences.rewind(Arc::make_mut(&mut changes.customer), now);
+        }
+
+        let customer = changes.customer.clone();
+        for execution in self.record.decidable() {
+            if let Some(compiled) = workspace.version(&execution.journey, execution.version)
+                && let Some((events, after)) = repair_time(&compiled, execution, &customer, now)
+            {
+                changes.add_events(after, events);
+            }
+        }
+        Ok(Response::Decision(draft))
+    }
+
+    /// Backdates the record's consent only. Its other future times are left to [`Self::rewind`].
+    pub(super) fn backdate_consent(self) -> Result<Response, Reply> {
+        let clock = &self.state.context.env.clock;
+        if self.state.is_vacant || future_consent_time(&self.record.customer, clock).is_none() {
+            return Ok(Response::unchanged());
+        }
+
+        let mut draft = self.draft_backdating(BACKDATED_CONSENT, None)?;
+        if self.state.is_customer() {
+            let view = self.state.context.view();
+            let at = draft.changes.moment.at;
+            let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
+            let cause = sojourn_journey::customers::audience::Cause::Past;
+            audiences.reevaluate(Arc::make_mut(&mut draft.changes.customer), cause, at);
+        }
+        Ok(Response::Decision(draft))
+    }
+
+    /// Drafts a decision that backdates the record's consent and, with `rewind_to`, its other
+    /// times.
+    fn draft_backdating(&self, why: &str, rewind_to: Option<Time>) -> Result<Draft, Reply> {
+        if self.record.linking.is_frozen() {
+            return Err(Reply::Refused("the customer is being merged".into()));
+        }
+
+        let change = self.backdating(rewind_to.unwrap_or(self.state.context.env.clock.now()));
+        let mut draft = self.state.draft(sweep(why, false), self.record.customer.clone());
+        draft.changes.change = change.map_err(|error| Reply::Refused(error.to_string()))?;
+        draft.changes.change.rewind_to = rewind_to;
+        Arc::make_mut(&mut draft.changes.customer).apply(&draft.changes.change);
+        Ok(draft)
+    }
+
+    /// The change that backdates a record's consent if it is later than `now`, and applies any
+    /// opt-out that was ignored because of the wrong date.
+    fn backdating(&self, now: Time) -> Result<CustomerChange, ReadError> {
+        let known = &self.record;
+        let mut change = CustomerChange::default();
+        if consent::resubscribed_at(&known.customer) <= Some(now) {
+            return Ok(change);
+        }
+        let mut earliest = UNKNOWN_TIME;
+        let mut opt_out = None;
+        read::records_while(
+            &*self.state.context,
+            self.state.me.hash,
+            known.first_index,
+            |record| {
+                let decision = Decision::decode(&record.bytes)?;
+                if decision.customer != self.state.me.key || decision.workspace != known.workspace {
+                    return Ok(true);
+                }
+                match decision.cause {
+                    _ if decision.at <= now => {
+                        earliest = decision.at;
+                        opt_out = None;
+                    }
+                    // After a merge, the consent may come from the other record and predate all of this
+                    // record's decisions.
+                    Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
+                        earliest = UNKNOWN_TIME
+                    }
+                    Cause::Signal(sent)
+                        if sent.r#type == consent::SUBSCRIBED_SIGNAL
+                            && !opts_out(&decision.workspace, &sent) =>
+                    {
+                        opt_out = opt_out.filter(|at| *at > decision.occurred);
+                    }
+                    Cause::Signal(sent) if opts_out(&decision.workspace, &sent) => {
+                        opt_out = opt_out.max(Some(decision.occurred));
+                    }
+                    _ => {}
+                }
+                Ok(true)
+            },
+        )?;
+        let dated = consent::given_between(earliest, now);
+        change.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
+        if let Some(occurred) = opt_out.filter(|at| *at >= earliest)
+            && consent::unsubscribed_at(&known.customer).is_none()
+        {
+            let value = Value::Bool(true);
+            change.attributes.insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
+        }
+        Ok(change)
+    }
+}
+
+fn opts_out(workspace: &str, sent: &v1::Signal) -> bool {
+    let input = Input::signal(workspace, sent.clone());
+    matches!(&input, Ok((_, Input::Signal { signal, .. })) if consent::opts_out(signal))
+}
