@@ -81,6 +81,7 @@ pub(super) async fn run(
         () = &mut interrupt => return Err(CliError::new(Exit::Interrupted, "interrupted; nothing was changed")),
     };
     report::problems(root, &plan.problems, output);
+
     let errors = plan.problems.iter().filter(|p| p.is_error()).count();
     let mut statuses = Vec::new();
     let mut failure = None;
@@ -88,7 +89,7 @@ pub(super) async fn run(
         let text = format!("nothing was changed because of {}", count_of(errors, "error"));
         failure = Some(CliError::no(text));
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
-        let told = plan.problems.len();
+        let reported = plan.problems.len();
         (statuses, failure) = execute(&client, &mut plan, interrupt).await;
         if let Err(error) = record(&client, &mut plan, &statuses, args.by.name()).await {
             let why = format!(
@@ -100,8 +101,9 @@ pub(super) async fn run(
                 plan.problems.push(Problem::warning("", why))
             }
         }
-        report::problems(root, &plan.problems[told..], output);
+        report::problems(root, &plan.problems[reported..], output);
     }
+
     if output.json() {
         output.value(&report::to_json(root, &plan, &statuses, args.dry_run));
     } else if args.dry_run && errors == 0 {
@@ -112,6 +114,7 @@ pub(super) async fn run(
     if let Some(failure) = failure {
         return Err(failure);
     }
+
     report::unlisted(&plan, output);
     let changes = count_of(plan.changes.len(), "change");
     output.talk(match (plan.changes.is_empty(), args.dry_run) {
@@ -158,6 +161,7 @@ async fn check_directory(
         args.values_for.as_ref().unwrap_or(&global.workspace),
         &mut unread.problems,
     );
+
     if objects.is_empty() && !unread.problems.iter().any(Problem::is_error) {
         // With --prune, the wrong directory would otherwise empty the workspace.
         let why = "there are no definitions in this directory; `sojourn pull DIR` writes one to start from";
@@ -166,6 +170,7 @@ async fn check_directory(
     if unread.problems.iter().any(Problem::is_error) {
         return Ok((None, unread));
     }
+
     let client = global.client().await?;
     let steps = Steps {
         workspace: client.workspace(),
@@ -180,6 +185,7 @@ async fn check_directory(
             _ => CliError::reading(error),
         }
     })?;
+
     if plan.changes.iter().any(|c| c.action == Some(Action::Delete)) {
         // Skipped files become errors, because one of them may define an object that --prune is
         // about to delete.
@@ -211,8 +217,10 @@ async fn check(
         kinds.extend(Kind::ALL.into_iter().filter(|kind| kind.folder().is_some()));
     }
     let remote = remote::read(client, &kinds).await?;
+
     let mut plan = plan::compare(&objects, &remote, steps, args.prune);
     plan.rehearse(client, &remote).await?;
+
     if let Some(records) = drift::records(client).await? {
         let (found, mut unrecorded) = drift::find(&objects, &remote, &plan, &records, args.prune);
         if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
@@ -222,11 +230,13 @@ async fn check(
             drift::check_kept_emails(client, &found, &mut plan).await?;
         }
         plan.problems.extend(drift::problems(&found, on_drift));
-        (plan.drift, plan.unrecorded) = (found, unrecorded);
+        plan.drift = found;
+        plan.unrecorded = unrecorded;
     } else if matches!(on_drift, Some(OnDrift::Stop | OnDrift::Keep)) {
         let why = "detecting drift needs feature level 10; finish upgrading the cluster, or omit --on-drift";
         plan.problems.push(Problem::error("", why));
     }
+
     let cautions = cautions::find(&plan, &objects, &remote, args.enable_endpoints);
     plan.problems.extend(cautions);
     Ok(plan)
@@ -249,10 +259,10 @@ async fn execute(
         match sent {
             Ok(warnings) => {
                 statuses.push(Status::Applied);
-                let is_told = |new: &Problem| {
+                let is_reported = |new: &Problem| {
                     plan.problems.iter().any(|old| old.path == new.path && old.detail == new.detail)
                 };
-                let news = Vec::from_iter(warnings.into_iter().filter(|new| !is_told(new)));
+                let news = Vec::from_iter(warnings.into_iter().filter(|new| !is_reported(new)));
                 plan.problems.extend(news);
             }
             Err(error) => {
@@ -272,7 +282,9 @@ async fn execute(
             }
         }
     }
+
     statuses.resize(plan.changes.len(), Status::NotApplied);
+
     for (change, pair) in plan.changes.iter().skip(1).zip(statuses.windows(2)) {
         let may_be_active =
             matches!(pair[0], Status::Applied | Status::Unknown) && pair[1] != Status::Applied;
@@ -360,17 +372,20 @@ pub fn apply_files<'a>(
         }
         None => Ok(()),
     };
+
     Box::pin(async move {
         let files = Vec::from_iter(files.into_iter().map(|(path, text)| File { path, text }));
         let mut problems = Vec::new();
         let objects = local::parse(&files, client.workspace(), &mut problems);
         first_error(&problems)?;
+
         let workspace = client.workspace();
         let steps = Steps { workspace, actor, note };
         let remote = remote::read(client, &kinds(&objects)).await?;
         let mut plan = plan::compare(&objects, &remote, &steps, false);
         plan.changes.retain(|change| change.action.is_some());
         first_error(&plan.problems)?;
+
         execute(client, &mut plan, Box::pin(std::future::pending())).await;
         first_error(&plan.problems)
     })

@@ -31,7 +31,8 @@ impl Alerts {
             return Ok(());
         }
         let record = Arc::make_mut(self.0.entry(change.workspace.clone()).or_default());
-        (record.workspace, record.revision) = (change.workspace, index);
+        record.workspace = change.workspace;
+        record.revision = index;
         if let Some(mut settings) = change.settings {
             settings.revision = record.settings.as_ref().map_or(0, |old| old.revision) + 1;
             record.settings = Some(settings);

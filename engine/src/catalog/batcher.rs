@@ -66,7 +66,8 @@ impl<T, R> Batcher<T, R> {
     ) -> Result<R, Unanswered> {
         let (response, responded) = oneshot::channel();
         let was_served = {
-            let (mut queue, now) = (self.0.lock(), Instant::now());
+            let mut queue = self.0.lock();
+            let now = Instant::now();
             while queue.waiting.front().is_some_and(|w| w.has_left(now)) {
                 queue.waiting.pop_front();
             }
@@ -114,10 +115,12 @@ impl<T, R> Backlog<T, R> {
         limit: usize,
         mut weigh: impl FnMut(&T) -> Option<usize>,
     ) -> Vec<Waiter<T, R>> {
-        let (mut queue, now) = (self.queue.lock(), Instant::now());
+        let mut queue = self.queue.lock();
+        let now = Instant::now();
         let mut batch = Vec::new();
         let mut skipped = Vec::new();
         let mut total = 0;
+
         while total < limit
             && let Some(waiter) = queue.waiting.pop_front()
         {
@@ -132,6 +135,7 @@ impl<T, R> Backlog<T, R> {
                 None => skipped.push(waiter),
             }
         }
+
         for waiter in skipped.into_iter().rev() {
             queue.waiting.push_front(waiter);
         }

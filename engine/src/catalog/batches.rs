@@ -165,8 +165,10 @@ impl Batches {
         self.last = self.last.max(batch.number);
         let all = Arc::make_mut(&mut self.all);
         all.insert(batch.number, Arc::new(batch));
+
         let mut ended: Vec<_> = all.values().filter(|b| has_ended(b)).cloned().collect();
         ended.sort_by_key(|batch| (batch.ended_at, batch.number));
+
         let mut kept = 0;
         let mut results = 0;
         let mut by_workspace: HashMap<&str, usize> = HashMap::new();
@@ -176,6 +178,7 @@ impl Batches {
                 all.remove(&batch.number);
                 continue;
             }
+
             *in_workspace += 1;
             kept += 1;
             if !batch.results_dropped {
@@ -246,7 +249,9 @@ mod tests {
             ended_at: Some(151),
             ..CatalogBatch::default()
         });
+
         let batches = Batches::from_stored(batches.to_stored());
+
         assert_eq!(batches.of("shop").count(), limits::BATCHES_KEPT + 1);
         assert_eq!(batches.of("bank").count(), 1);
         let numbers: Vec<u64> = batches

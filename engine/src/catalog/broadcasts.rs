@@ -134,9 +134,11 @@ fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
         // starts a new batch.
         broadcast.set_state(BroadcastState::Paused);
         broadcast.note.clone_from(&batch.note);
-        (broadcast.needs_attention, broadcast.batch) = (true, 0);
+        broadcast.needs_attention = true;
+        broadcast.batch = 0;
     } else {
-        (broadcast.listed, broadcast.entries) = (batch.total, batch.counts);
+        broadcast.listed = batch.total;
+        broadcast.entries = batch.counts;
         broadcast.reasons.clone_from(&batch.reasons);
     }
 }
@@ -227,6 +229,7 @@ impl BroadcastStep {
             (BroadcastStep::Pause, BroadcastState::Paused) => return Ok(None),
             _ => {}
         }
+
         let mut new = old.clone();
         let running = batches.get(old.batch).filter(|b| !batches::has_ended(b));
         let control = |control: Control| running.map_or(Ok(None), |b| control.apply(b, now));
@@ -235,6 +238,7 @@ impl BroadcastStep {
             new.note.clear();
             new.needs_attention = false;
         };
+
         let batch = match self {
             BroadcastStep::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
                 new.batch = batches.last() + 1;
@@ -275,9 +279,11 @@ impl BroadcastStep {
                 control(Control::Cancel)?
             }
         };
+
         if matches!(self, BroadcastStep::Cancel | BroadcastStep::Finish | BroadcastStep::Drop) {
             new.ended_at = Some(now.0);
         }
+
         let has_changed = new != *old || batch.iter().any(|batch| Some(batch) != running);
         let broadcast = Some(new);
         Ok(has_changed.then_some(BroadcastChange { broadcast, batch }))
@@ -333,6 +339,7 @@ pub fn restore(
             }
             continue;
         }
+
         broadcast.closed = true;
         if let Some(batch) = batch
             && let Ok(Some(cancelled)) = Control::Cancel.apply(batch, now)

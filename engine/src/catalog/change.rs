@@ -381,6 +381,7 @@ impl Catalog {
             };
             return Box::pin(rehearsal.apply(change, actor)).await.map(Some);
         }
+
         // Each kind of operation waits in its own queue, so that a flood of one kind cannot starve
         // the others. The closure's type name identifies the kind, because it includes the function
         // that defines it.
@@ -389,6 +390,7 @@ impl Catalog {
             .await
             .map_err(|_| ChangeError::Busy)?;
         self.await_confirmed_time(until).await?;
+
         // Prepare the change from everything that is committed.
         self.group.read_index(until).await.map_err(not_owner)?;
         let Some(change) = prepare(&self.machine.state()).map_err(ChangeError::Refused)? else {
@@ -446,6 +448,7 @@ impl Catalog {
         let group = self.group.clone();
         let mut role = self.group.role();
         let owned = role.borrow_and_update().clone();
+
         async move {
             let patience = Instant::now() + crate::limits::DEADLINE_MAX;
             let proposed = group.propose(EntryKind::Decisions, body, patience);
@@ -456,6 +459,7 @@ impl Catalog {
                 }),
             };
             drop(turn);
+
             let proposed = proposed.map_err(not_owner)?;
             if let Some(history) = history {
                 log_audit(&history, proposed.at.index);

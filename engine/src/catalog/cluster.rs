@@ -113,6 +113,7 @@ impl ClusterState {
                 node.id, self.last_node
             ));
         }
+
         // A node that is still joining from the same address is left over from a failed join, so
         // remove it.
         let gone: Vec<NodeId> = self
@@ -124,6 +125,7 @@ impl ClusterState {
         for id in gone {
             self.set_state(id, v1::NodeState::Removed as u32);
         }
+
         node.joined_at = at;
         self.last_node = node.id;
         self.nodes.insert(node.id, node);
@@ -141,6 +143,7 @@ impl ClusterState {
             self.first(index, node, shards);
             return Ok(());
         }
+
         match self.nodes.get_mut(&node.id) {
             None => return Err(format!("there is no node {}", node.id)),
             Some(old) if state_of(old) == v1::NodeState::Removed => {
@@ -161,6 +164,7 @@ impl ClusterState {
                 };
             }
         }
+
         self.position = index;
         Ok(())
     }
@@ -177,6 +181,7 @@ impl ClusterState {
         let (Some(mut change), Some(layout)) = (begin.change, begin.layout) else {
             return Err("the change names no layout".into());
         };
+
         // The layout's version rises by one, or stays the same if the change affects only nodes.
         let now = self.layout.as_ref().map_or(0, |l| l.version);
         if layout.version != now && layout.version != now + 1 {
@@ -185,6 +190,7 @@ impl ClusterState {
                 layout.version
             ));
         }
+
         change.begun_at = at;
         change.layout = layout.version;
         self.layout = Some(layout);
@@ -207,12 +213,14 @@ impl ClusterState {
                 self.position
             ));
         }
+
         let open = self.changing().is_some();
         let change = match self.change.as_mut() {
             Some(change) if change.id == id && open => change,
             Some(change) if change.id == id => return Err(format!("change {id} has ended")),
             _ => return Err(format!("change {id} is not in progress")),
         };
+
         match progress {
             Some(Progress::Begun(step)) => {
                 change.steps.retain(|s| s.shard != step.shard);
@@ -235,6 +243,7 @@ impl ClusterState {
             }
             None => {}
         }
+
         change.note = note;
         if let Some(layout) = layout {
             self.layout = Some(layout);
@@ -276,6 +285,7 @@ mod tests {
             progress: Some(Progress::State(state as u32)),
             ..Default::default()
         };
+
         let mut cluster = ClusterState { layout: Some(layout(1, 1)), ..Default::default() };
         let change = stored::ClusterChange {
             id: "a".to_owned(),
@@ -294,11 +304,13 @@ mod tests {
             from,
             ..state(v1::ChangeState::Cancelled)
         };
+
         // The change is resumed at index 7, so a cancellation that was planned at index 6 is stale.
         cluster.progress(7, 0, state(v1::ChangeState::Running)).expect("resumed");
         let refused = cluster.progress(8, 0, cancelled(6));
         assert!(refused.is_err_and(|why| why.contains("has changed in the meantime")));
         assert_eq!(cluster.layout, Some(layout(2, 2)));
+
         cluster.progress(9, 0, cancelled(7)).expect("cancelled");
         assert_eq!(cluster.layout, Some(layout(3, 1)));
         assert!(cluster.changing().is_none());

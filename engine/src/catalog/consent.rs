@@ -173,6 +173,7 @@ mod tests {
             add: vec![entry(SuppressionReason::Unsubscribed), entry(SuppressionReason::HardBounce)],
             remove: Vec::new(),
         });
+
         let customer = |opt_out: Option<i64>, consent: Option<i64>| {
             let mut customer = Customer::new(Identifier::new("id", "ann").unwrap());
             let mut set = |name: &str, value, at| {
@@ -188,6 +189,7 @@ mod tests {
             }
             customer
         };
+
         for (opt_out, resubscribed_at, unsubscribed_at) in [
             (None, None, Some(5)),
             (None, Some(5), Some(5)),

@@ -101,6 +101,7 @@ impl OfHook {
             self.records.link(&change.workspace, record, at);
             self.review_waiting(&key);
         }
+
         for number in change.remove {
             self.waiting.remove(number);
             self.dropped.remove(number);
@@ -113,6 +114,7 @@ impl OfHook {
                 self.dropped.insert(&event);
             }
         }
+
         for event in change.wait {
             let event = self.numbered(event, at);
             self.wait(&event);
@@ -124,7 +126,8 @@ impl OfHook {
 
     fn numbered(&mut self, mut event: KeptEvent, at: i64) -> KeptEvent {
         self.last_number += 1;
-        (event.number, event.kept_at) = (self.last_number, at);
+        event.number = self.last_number;
+        event.kept_at = at;
         event
     }
 

@@ -240,7 +240,8 @@ mod tests {
                 assert!(map.descending(&key).eq(downwards));
                 let kept = old_map.snapshot(|(key, value)| (key.to_vec(), value.to_vec()));
                 assert!(kept.eq(old_model));
-                (old_map, old_model) = (map.clone(), model.clone());
+                old_map = map.clone();
+                old_model = model.clone();
             }
         }
     }

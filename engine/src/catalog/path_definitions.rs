@@ -35,6 +35,7 @@ impl PathDefinitions {
     ) -> Result<(), String> {
         let key = (change.workspace, change.name);
         let missing = || format!("there is no path definition {}", key.1);
+
         match change.change {
             Some(Change::Publish(text)) => {
                 let paths = self.0.entry(key.clone()).or_insert_with(|| {

@@ -82,12 +82,14 @@ impl SendingPauses {
             revision: index,
             ..SendingPause::default()
         };
+
         match step {
             None => {}
             Some(Step::Pause(reason)) => {
                 let pause = self.0.entry(scope).or_insert_with(|| new(&reason));
                 if std::mem::take(&mut pause.only_for_hold) {
-                    (pause.actor, pause.reason) = (actor, reason);
+                    pause.actor = actor;
+                    pause.reason = reason;
                 }
             }
             Some(Step::Hold(true)) => {

@@ -57,6 +57,7 @@ impl CatalogState {
         let Ok(address) = normalize(to) else {
             return Ok(());
         };
+
         let is_theirs = |name: &str| {
             if name.is_ascii() {
                 name.eq_ignore_ascii_case(&address)
@@ -68,6 +69,7 @@ impl CatalogState {
         let access = &self.access;
         let hashed = hash(&address);
         let own_departures = || access.departures().iter().filter(|one| one.person == hashed);
+
         let mut people = access.principals().filter(|one| one.account.is_none());
         let has_left = match people.find(|person| is_theirs(&person.name)) {
             Some(person) if person.disabled => {
@@ -84,6 +86,7 @@ impl CatalogState {
             }
             _ => own_departures().any(|one| covers(&one.workspace)),
         };
+
         if has_left {
             Err(format!(
                 "{address} is no longer a member of workspace {workspace}; choose another recipient, or invite them again"

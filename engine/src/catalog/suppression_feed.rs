@@ -80,6 +80,7 @@ impl SuppressionFeed {
             let mut listed = list.listed_as(workspace, &entry.address);
             !listed.any(|old| old.reason == entry.reason && old.topic == entry.topic)
         };
+
         for stream in streams.of(workspace) {
             let wants =
                 |removed| stream.settings.as_ref().is_some_and(|s| wants_suppression(s, removed));
@@ -231,6 +232,7 @@ mod tests {
                 at,
             );
         }
+
         feed.expire("shop", "crm", STREAM_KEPT.0 + 3);
         feed.erase(&[&Erasure {
             workspace: "shop".into(),
@@ -238,17 +240,20 @@ mod tests {
             addresses: vec![hashed_address("shop", "ann@x")],
             ..Default::default()
         }]);
+
         let stored = feed.to_stored();
         assert_eq!(SuppressionFeed::from_stored(&stored), feed);
         assert_eq!(
             Vec::from_iter(stored.into_iter().filter_map(|one| Some(one.entry?.address))),
             ["bo@x"]
         );
+
         let flags = |after| {
             Vec::from_iter(feed.page(&stream, after, 9).iter().map(|one| (one.expired, one.erased)))
         };
         assert_eq!(flags(1), [(false, true), (false, false)]);
         assert_eq!(flags(0)[0], (true, false));
+
         let kept =
             |feed: &SuppressionFeed| feed.of_address("shop", &hashed_address("shop", "bo@x")).len();
         assert_eq!(kept(&feed), 1);

@@ -264,8 +264,8 @@ mod tests {
 
     #[test]
     fn entries_are_found_by_position_address_text_and_hash() {
-        let all = [("a@x", 1), ("ann@x", 1), ("ann@x", 2), ("ann@x.y", 1), ("bo@x", 1)];
-        let all = all.map(|(address, reason)| entry(address, reason));
+        let all = [("a@x", 1), ("ann@x", 1), ("ann@x", 2), ("ann@x.y", 1), ("bo@x", 1)]
+            .map(|(address, reason)| entry(address, reason));
         let mut list = Suppressions::default();
         list.change(change("shop", &all[2..], &[]));
         list.change(change("shop", &all[..3], &[]));

@@ -91,6 +91,7 @@ impl CatalogState {
         for address in &who.addresses {
             entries.extend(self.suppressions_of(workspace, address));
         }
+
         let mut left = BTreeMap::<String, i64>::new();
         let mut joined = BTreeSet::new();
         for entry in entries.into_iter().filter(|entry| !entry.topic.is_empty()) {
@@ -101,6 +102,7 @@ impl CatalogState {
                 *latest = entry.at.max(*latest);
             }
         }
+
         let mut choices = Vec::new();
         for topic in policy.topics() {
             let unsubscribed_at = left.remove(&topic.topic);
@@ -114,6 +116,7 @@ impl CatalogState {
                 opt_in,
             });
         }
+
         choices.extend(left.into_iter().map(|(topic, at)| TopicChoice {
             topic,
             unsubscribed_at: Some(at),

@@ -81,6 +81,7 @@ impl View {
             selections: selections(&state.batches, old),
             ..View::default()
         };
+
         for record in state.workspaces.all() {
             let to = view.workspaces.entry(record.name.clone()).or_default();
             to.allowance = Some(Allowance::new(record, &view.meters));
@@ -88,17 +89,54 @@ impl View {
             to.records_everything = record.record_everything;
             to.formats = (record.time_zone.clone(), record.locale.clone());
         }
-        for ((workspace, name), journey) in &state.journeys {
+
+        view.add_journeys(state, old);
+        broadcasts::add(&mut view, state, old);
+        audiences::add(&mut view, state, old);
+        view.add_path_definitions(state);
+
+        for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {
+            let to = view.workspaces.entry(dashboard.workspace.clone()).or_default();
+            to.charted.extend(dashboard.signal_types.iter().cloned());
+        }
+
+        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY) {
+            let to = view.workspaces.entry(setting.workspace.clone()).or_default();
+            to.history_days =
+                Period::of(state, &setting.workspace, HISTORY).map(|period| period.days);
+        }
+
+        for stream in state.event_streams.all() {
+            let to = view.workspaces.entry(stream.workspace.clone()).or_default();
+            to.has_streams = true;
+            if let Some(settings) = &stream.settings {
+                to.streams_messages |= asks_for(settings, "message.");
+                to.streams_consent |= asks_for(settings, "consent.");
+            }
+        }
+
+        for (workspace, identity) in &state.identities {
             let to = view.workspaces.entry(workspace.clone()).or_default();
-            to.holds_timers = view.sending.holds_timers();
+            to.identity = identity.settings.clone().map(settings_from);
+        }
+
+        view.add_endpoints(state, old);
+        view
+    }
+
+    fn add_journeys(&mut self, state: &CatalogState, old: &View) {
+        for ((workspace, name), journey) in &state.journeys {
+            let to = self.workspaces.entry(workspace.clone()).or_default();
+            to.holds_timers = self.sending.holds_timers();
             let before = old
                 .workspaces
                 .get(workspace)
-                .filter(|w| w.formats == to.formats && old.rules == view.rules)
+                .filter(|w| w.formats == to.formats && old.rules == self.rules)
                 .and_then(|w| w.journeys.get(name));
             let compile =
                 |version: &_| compile(state, workspace, &old.console_url, &to.formats, version);
             let built = Arc::new(journey_view(name, journey, before, compile));
+
             let mut is_unreadable = false;
             for open in built.open_versions().filter(|_| !built.deleted) {
                 match &open.compiled {
@@ -109,6 +147,7 @@ impl View {
             if is_unreadable && built.state != JourneyState::Dropped {
                 to.unreadable.push(built.clone());
             }
+
             let in_use = built.versions.values().filter(|v| !v.deleted && !built.deleted);
             for compiled in in_use.filter_map(|v| v.compiled.as_ref().ok()) {
                 Arc::make_mut(&mut to.watchers).add(compiled);
@@ -116,13 +155,14 @@ impl View {
             }
             to.insert(name.clone(), built);
         }
-        broadcasts::add(&mut view, state, old);
-        audiences::add(&mut view, state, old);
+    }
+
+    fn add_path_definitions(&mut self, state: &CatalogState) {
         for paths in state.paths.all().filter(|paths| paths.active) {
             let text = paths.versions.last().map_or("", |v| v.text.as_str());
             match Definition::read(text) {
                 Ok(definition) => {
-                    view.workspaces
+                    self.workspaces
                         .entry(paths.workspace.clone())
                         .or_default()
                         .paths
@@ -135,34 +175,16 @@ impl View {
                 }
             }
         }
-        for dashboard in state.dashboards.all().filter(|d| !d.signal_types.is_empty()) {
-            let to = view.workspaces.entry(dashboard.workspace.clone()).or_default();
-            to.charted.extend(dashboard.signal_types.iter().cloned());
-        }
-        for setting in state.privacy_settings.all().filter(|s| s.journey == HISTORY) {
-            let to = view.workspaces.entry(setting.workspace.clone()).or_default();
-            to.history_days =
-                Period::of(state, &setting.workspace, HISTORY).map(|period| period.days);
-        }
-        for stream in state.event_streams.all() {
-            let to = view.workspaces.entry(stream.workspace.clone()).or_default();
-            to.has_streams = true;
-            if let Some(settings) = &stream.settings {
-                to.streams_messages |= asks_for(settings, "message.");
-                to.streams_consent |= asks_for(settings, "consent.");
-            }
-        }
-        for (workspace, identity) in &state.identities {
-            let to = view.workspaces.entry(workspace.clone()).or_default();
-            to.identity = identity.settings.clone().map(settings_from);
-        }
+    }
+
+    fn add_endpoints(&mut self, state: &CatalogState, old: &View) {
         for ((workspace, name), endpoint) in &state.endpoints {
             match v1::Endpoint::decode(endpoint.endpoint.clone()) {
                 Ok(mut endpoint) => {
                     if state.cluster.is_undecided(ENDPOINT, workspace, name) {
                         endpoint.disabled = Some(disabled_by_restore(state));
                     }
-                    let to = view.workspaces.entry(workspace.clone()).or_default();
+                    let to = self.workspaces.entry(workspace.clone()).or_default();
                     let before = old.workspace(workspace).and_then(|w| w.definitions.get(name));
                     if let Some(definition) = definition(&endpoint, before) {
                         to.definitions.insert(name.clone(), definition);
@@ -174,7 +196,6 @@ impl View {
                 }
             }
         }
-        view
     }
 
     /// A workspace; `None` if nothing was ever published there.

@@ -27,6 +27,7 @@ pub(super) fn find(
             }
         }
     }
+
     let is_changed = |kind: Kind, name: &str| {
         plan.changes.iter().any(|change| change.kind == kind.word() && change.name == name)
     };
@@ -35,6 +36,7 @@ pub(super) fn find(
         .iter()
         .filter(|change| change.action == Some(Action::Create))
         .any(|change| change.kind == Kind::Journey.word());
+
     for (key, (object, state)) in &remote.objects {
         let name = &object.name;
         match local.get(key) {

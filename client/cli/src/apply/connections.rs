@@ -116,6 +116,7 @@ pub(super) fn write_endpoint(endpoint: &v1::Endpoint) -> Yaml {
         put_at: _,
         disabled: _,
     } = endpoint;
+
     Yaml::map()
         .with("endpoint", name)
         .with("url", url)
@@ -233,6 +234,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         write_key,
         form,
     } = hook;
+
     let form = form.as_ref().map(|form| {
         Yaml::map()
             .with("fields", &form.fields)
@@ -250,6 +252,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
     });
     let signed = document.is_empty() && check.as_ref().is_some_and(|c| c.header.is_empty());
     let check = check.clone().unwrap_or_default();
+
     Yaml::map()
         .with("hook", name)
         .with("type", r#type)
@@ -323,6 +326,7 @@ pub(super) fn integration_request(saved: v1::Integration) -> v1::PutIntegrationR
     let preset = saved.preset.unwrap_or_default();
     let overrides = saved.overrides.unwrap_or_default();
     let endpoint = overrides.endpoint.clone().unwrap_or_default();
+
     // An overridden hook or endpoint has its own URL and secrets, so they are not repeated at the
     // top level.
     let has_url = saved.custom_url && endpoint.url.is_empty();
@@ -331,11 +335,13 @@ pub(super) fn integration_request(saved: v1::Integration) -> v1::PutIntegrationR
         "webhook_secret" => overrides.hook.is_none(),
         _ => endpoint.definition.is_empty(),
     });
+
     let parts = match (saved.incoming, saved.outgoing) {
         (true, false) if preset.outgoing => IntegrationParts::Incoming,
         (false, true) if preset.incoming => IntegrationParts::Outgoing,
         _ => IntegrationParts::All,
     };
+
     v1::PutIntegrationRequest {
         name: saved.name,
         preset: preset.name,
@@ -368,6 +374,7 @@ pub(super) fn write_integration(request: &v1::PutIntegrationRequest) -> Yaml {
             .with("signals.yaml", &normalize(&files.signals))
     });
     let preset = Some(&request.preset).filter(|preset| **preset != request.name);
+
     Yaml::map()
         .with("integration", &request.name)
         .with_some("preset", preset)

@@ -35,7 +35,8 @@ fn marked<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<(char, &'a str)> {
     while !common.is_empty() && i < from.len() && j < to.len() {
         if from[i] == to[j] {
             lines.push((' ', from[i]));
-            (i, j) = (i + 1, j + 1);
+            i += 1;
+            j += 1;
         } else if common[i + 1][j] >= common[i][j + 1] {
             lines.push(('-', from[i]));
             i += 1;

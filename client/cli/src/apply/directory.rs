@@ -75,10 +75,12 @@ impl Scan<'_> {
         if folder.matches('/').count() > DEPTH {
             return Err(failed(format!("folders nest deeper than {DEPTH} levels")));
         }
+
         let mut entries = std::fs::read_dir(&place)
             .and_then(Iterator::collect::<Result<Vec<_>, _>>)
             .map_err(|e| failed(format!("cannot read the directory: {e}")))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
+
         for entry in entries {
             let name = entry.file_name().to_string_lossy().into_owned();
             let path = format!("{folder}{name}");
@@ -88,6 +90,7 @@ impl Scan<'_> {
             if self.files.len() >= FILES {
                 return Err(failed(format!("there are more than {FILES} files")));
             }
+
             let is_read = !folder.is_empty() || kind_of_folder(&name).or(kind_of(&name)).is_some();
             if is_read && self.leads_outside(&entry.path()) {
                 let message = "this link leads outside the directory; replace it with a copy";
@@ -122,12 +125,14 @@ impl Scan<'_> {
             self.problems.extend(skipped(&path));
             return;
         }
-        let text = std::fs::metadata(place).and_then(|meta| match meta.is_file() {
-            true if kind_of(&path) == Some(Kind::Picture) => {
+        let text = std::fs::metadata(place).and_then(|meta| {
+            if !meta.is_file() {
+                Err(std::io::Error::other("it is not a regular file"))
+            } else if kind_of(&path) == Some(Kind::Picture) {
                 crate::picture::read(place).map(hex::encode)
+            } else {
+                sojourn_formats::read_text(place)
             }
-            true => sojourn_formats::read_text(place),
-            false => Err(std::io::Error::other("it is not a regular file")),
         });
         match text {
             Ok(text) => {

@@ -135,6 +135,7 @@ pub(super) fn find(
 ) -> (Vec<Drift>, Fingerprints) {
     let live: Fingerprints =
         remote.objects.values().flat_map(|(object, _)| fingerprints::of(object)).collect();
+
     let is_pruned = |id: &&String| {
         prune
             && locate(id).is_some_and(|(key, _)| match key.0 {
@@ -155,6 +156,7 @@ pub(super) fn find(
         }
         wanted.extend(fingerprints::of(&object));
     }
+
     let recorded = |id: &str| records.get(id).map_or("", |record| record.fingerprint.as_str());
     let mut found = BTreeMap::new();
     for (id, new) in &wanted {
@@ -165,6 +167,7 @@ pub(super) fn find(
         let Some((key, name)) = locate(id).filter(|_| !is_safe) else {
             continue;
         };
+
         let is_setting = matches!(key.0, Kind::Workspace | Kind::Alerts | Kind::Identity);
         found.entry((key.0, name)).or_insert_with(|| Drift {
             name: name.to_owned(),
@@ -178,6 +181,7 @@ pub(super) fn find(
             key,
         });
     }
+
     let found = found.into_values().collect();
     wanted.retain(|id, new| new.as_str() != recorded(id));
     (found, wanted)

@@ -19,6 +19,7 @@ pub(super) fn of(object: &Object) -> Fingerprints {
         let hash = (text != default).then(|| hex::encode(Sha256::digest(text.as_bytes())));
         (format!("{kind}/{name}"), hash.unwrap_or_default())
     };
+
     match &object.content {
         Content::Map(map) => {
             map.iter().map(|(name, text)| part(kind.word(), name, text, "")).collect()

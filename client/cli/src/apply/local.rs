@@ -24,6 +24,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
         let test = with_versions(test, &others, &mut versions);
         by_journey.entry(&journey.path).or_default().push(test);
     }
+
     let mut objects = Objects::new();
     for file in others {
         let tests = by_journey.remove(file.path.as_str()).unwrap_or_default();
@@ -32,6 +33,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
         let Some(kind) = kind_of(&file.path).filter(|_| !is_other_version) else {
             continue;
         };
+
         let path = file.path.clone();
         let mut varies = false;
         let root = || {
@@ -46,6 +48,7 @@ pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>
                 continue;
             }
         };
+
         let object = Object { kind, name, path, content, tests, varies };
         if let Some(first) = objects.insert(object.key(), object) {
             let what = label(kind.word(), &first.name);
@@ -64,6 +67,7 @@ fn definition(
     if file.text.trim().is_empty() {
         return Err(error_at(0, 0, "the file is empty"));
     }
+
     // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every
     // workspace's value.
     if kind == Kind::Journey
@@ -75,6 +79,7 @@ fn definition(
             "a journey cannot use `per_workspace`; put the value in an endpoint or integration",
         ));
     }
+
     let text = || Content::Text(file.text.clone());
     let single = |content| (String::new(), content);
     Ok(match kind {
@@ -175,18 +180,22 @@ fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> F
     let Some(document::NodeKind::Map(versions)) = versions.map(|node| node.kind) else {
         return test.clone();
     };
+
     let mut lines: Vec<String> = test.text.split('\n').map(str::to_owned).collect();
     // Later values go first, so that the columns of earlier ones on the same line stay valid.
     for (_, node) in versions.iter().rev() {
         let document::NodeKind::Text(written) = &node.kind else {
             continue;
         };
+
         let path = resolve(&test.path, written);
-        let file = files.iter().find(|file| file.path == path);
-        let line = lines.get_mut((node.line as usize).saturating_sub(1));
-        let (Some(file), Some(line)) = (file, line) else {
+        let Some(file) = files.iter().find(|file| file.path == path) else {
             continue;
         };
+        let Some(line) = lines.get_mut((node.line as usize).saturating_sub(1)) else {
+            continue;
+        };
+
         let before = line.chars().take((node.column as usize).saturating_sub(1));
         let start: usize = before.map(char::len_utf8).sum();
         let forms = [yaml::quoted(written), format!("'{written}'"), written.clone()];
@@ -195,5 +204,6 @@ fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> F
             used.insert(path);
         }
     }
+
     File { path: test.path.clone(), text: lines.join("\n") }
 }

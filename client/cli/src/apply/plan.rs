@@ -131,11 +131,11 @@ pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune
 impl Planner<'_> {
     fn save(&mut self, object: &Object) {
         let found = self.remote.objects.get(&object.key());
-        let current = found.map(|f| &f.0);
-        let state = found.map(|f| f.1.clone());
-        let content = current.map(|c| &c.content);
-        let state = state.unwrap_or_default();
+        let current = found.map(|(object, _)| object);
+        let state = found.map(|(_, state)| state.clone()).unwrap_or_default();
+        let content = current.map(|object| &object.content);
         let object = &object.completed(current);
+
         if let (Content::Map(new), Some(Content::Map(old))) = (&object.content, content) {
             return match object.kind {
                 Kind::Views => self.save_views(object, new, old),
@@ -145,6 +145,7 @@ impl Planner<'_> {
         if let Some(why) = self.refusal(object, current, &state) {
             return self.plan.problems.push(Problem::error(&object.path, why));
         }
+
         // A version's tests cannot be removed, so a journey without a test file keeps them.
         let with_tests = !object.tests.is_empty();
         let before = current.map(|current| shown(current, with_tests));
@@ -152,10 +153,12 @@ impl Planner<'_> {
         if before.as_ref() == Some(&after) {
             return;
         }
+
         if object.kind == Kind::Journey {
             let check = self.steps.validate(object, true);
             self.plan.changes.push(Change::new(None, object, check));
         }
+
         let action = before.as_ref().map_or(Action::Create, |_| Action::Update);
         let step = self.steps.save(object, content, &state);
         self.plan.changes.push(Change {
@@ -164,6 +167,7 @@ impl Planner<'_> {
             is_off: state.is_off,
             ..Change::new(Some(action), object, step)
         });
+
         if object.kind == Kind::Paths && state.is_off {
             let step = (self.steps).change_paths(&object.name, DefinitionChange::Deactivate);
             let again = Change::new(Some(Action::Deactivate), object, step);
@@ -185,6 +189,7 @@ impl Planner<'_> {
                 "{kind} {name} belongs to the integration {name}; change it under `overrides` in that integration's file"
             ));
         }
+
         match (&object.content, &current?.content, state.rollout) {
             (Content::Text(new), Content::Text(live), Some(rollout)) if new != live => {
                 Some(format!(
@@ -303,8 +308,10 @@ impl Plan {
         };
         let templates = step::check_templates(client.workspace());
         steps.extend(self.changes.iter().any(affects_emails).then(|| templates.to_proto()));
+
         let patient = client.with_deadline(DEADLINE_MAX);
         let mut results = patient.rehearse(client.workspace(), steps).await?.into_iter();
+
         let mut invalid = BTreeSet::new();
         for mut change in std::mem::take(&mut self.changes) {
             let missing = || Error::new(sojourn_sdk::Code::Internal, "the server skipped a check");
@@ -313,6 +320,7 @@ impl Plan {
             if invalid.contains(&change.label()) {
                 continue;
             }
+
             let problems = match result.error.as_ref().map(Error::of_item) {
                 Some(error) if error.is_retryable() => return Err(error),
                 Some(error) => vec![change.failure(error)],
@@ -331,6 +339,7 @@ impl Plan {
                     change.problems(reply)
                 }
             };
+
             if problems.iter().any(|p| p.is_error() && p.path == change.path) {
                 invalid.insert(change.label());
             }
@@ -339,6 +348,7 @@ impl Plan {
                 self.changes.push(change);
             }
         }
+
         // Releases up to 0.3.0 refuse this step, which leaves its response empty.
         for detail in (templates.read)(results.next().unwrap_or_default().response)?.problems {
             self.template_gaps.insert(detail.message.clone());

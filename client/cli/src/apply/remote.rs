@@ -78,26 +78,31 @@ impl Remote {
                 let settings = settings::workspace_settings(found.workspace.unwrap_or_default());
                 self.add(kind, "", Content::Workspace(settings.into()));
             }
+
             Kind::Identity => {
                 if let Some(settings) = client.identity().await?.settings {
                     self.add(kind, "", Content::Identity(settings));
                 }
             }
+
             Kind::Contact => {
                 if let Some(policy) = client.contact_policy().await? {
                     self.add(kind, "", text(&policy.text));
                 }
             }
+
             Kind::Alerts => {
                 let settings = client.alert_settings().await?.settings.unwrap_or_default();
                 let revision = settings.revision;
                 self.add(kind, "", Content::Alerts(settings)).1.revision = revision;
             }
+
             Kind::Titles => {
                 let titles =
                     client.titles().await?.into_iter().map(|one| (one.r#type, one.title)).collect();
                 self.add(kind, "", Content::Map(titles));
             }
+
             Kind::Views => {
                 let mut addresses = BTreeMap::new();
                 for view in client.views().await? {
@@ -106,21 +111,9 @@ impl Remote {
                 }
                 self.add(kind, "", Content::Map(addresses));
             }
-            Kind::Integration => {
-                let mut disabled = client.endpoints().await?;
-                disabled.retain(|endpoint| endpoint.disabled.is_some());
-                for saved in client.integrations().await? {
-                    let is_off = saved.outgoing && disabled.iter().any(|e| e.name == saved.name);
-                    let name = saved.name.clone();
-                    let is_outdated = saved.outdated;
-                    let parts = [(Kind::Hook, saved.incoming), (Kind::Endpoint, saved.outgoing)];
-                    let parts = parts.into_iter().filter(|(_, exists)| *exists);
-                    self.owned.extend(parts.map(|(part, _)| (part, name.clone())));
-                    let request = connections::integration_request(saved);
-                    let (_, state) = self.add(kind, &name, Content::Integration(request.into()));
-                    (state.is_outdated, state.is_off) = (is_outdated, is_off);
-                }
-            }
+
+            Kind::Integration => self.read_integrations(client).await?,
+
             Kind::Endpoint => {
                 for endpoint in client.endpoints().await? {
                     let name = endpoint.name.clone();
@@ -131,6 +124,7 @@ impl Remote {
                     }
                 }
             }
+
             Kind::Hook => {
                 for hook in client.hooks().await? {
                     let name = hook.name.clone();
@@ -139,12 +133,14 @@ impl Remote {
                     }
                 }
             }
+
             Kind::Stream => {
                 let listed = client.event_streams().await?;
                 for settings in listed.into_iter().filter_map(|info| info.stream) {
                     self.add(kind, &settings.name.clone(), Content::Stream(settings.into()));
                 }
             }
+
             Kind::Picture => {
                 let pictures = match client.pictures().await {
                     // Releases up to 0.3.0 have no pictures.
@@ -156,6 +152,7 @@ impl Remote {
                     self.add(kind, &saved.name, Content::Picture(saved.data));
                 }
             }
+
             Kind::Template => {
                 for listed in client.templates().await? {
                     if let Some(saved) = client.template(&listed.name).await? {
@@ -163,6 +160,7 @@ impl Remote {
                     }
                 }
             }
+
             Kind::Audience => {
                 for listed in client.audiences().await?.audiences {
                     if let Some(saved) = client.audience(&listed.name).await?.audience {
@@ -170,22 +168,49 @@ impl Remote {
                     }
                 }
             }
+
             Kind::Dashboard => {
                 for saved in client.dashboards().await? {
                     self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
                 }
             }
+
             Kind::Paths => {
                 for listed in client.path_definitions().await? {
                     let saved = client.path_definition(&listed.name).await?;
                     self.add(kind, &saved.name, text(&saved.text)).1.is_off = !saved.active;
                 }
             }
+
             Kind::Journey => {
                 for listed in client.journeys().await? {
                     self.add_journey(&listed.name, client.journey(&listed.name, None).await?);
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Reads the integrations, and notes which hooks and endpoints belong to them.
+    async fn read_integrations(&mut self, client: &Client) -> Result<(), Error> {
+        let mut disabled = client.endpoints().await?;
+        disabled.retain(|endpoint| endpoint.disabled.is_some());
+
+        for saved in client.integrations().await? {
+            let name = saved.name.clone();
+            if saved.incoming {
+                self.owned.insert((Kind::Hook, name.clone()));
+            }
+            if saved.outgoing {
+                self.owned.insert((Kind::Endpoint, name.clone()));
+            }
+
+            let is_off = saved.outgoing && disabled.iter().any(|endpoint| endpoint.name == name);
+            let is_outdated = saved.outdated;
+            let content = Content::Integration(connections::integration_request(saved).into());
+            let (_, state) = self.add(Kind::Integration, &name, content);
+            state.is_outdated = is_outdated;
+            state.is_off = is_off;
         }
         Ok(())
     }

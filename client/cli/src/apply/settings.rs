@@ -198,8 +198,7 @@ pub(super) fn read_alerts(node: Node) -> Parsed<v1::AlertSettings> {
 
 pub(super) fn write_alerts(settings: &v1::AlertSettings) -> Yaml {
     let rules = settings.rules.iter().map(|rule| {
-        let kind = rule.kind().as_str_name();
-        let kind = kind.trim_start_matches(ALERT_KIND_PREFIX).to_lowercase();
+        let kind = rule.kind().as_str_name().trim_start_matches(ALERT_KIND_PREFIX).to_lowercase();
         let period = Some(rule.period_seconds).filter(|seconds| *seconds > 0);
         Yaml::map()
             .with("kind", &kind)

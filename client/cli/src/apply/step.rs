@@ -198,7 +198,8 @@ impl Steps<'_> {
                 new.rate.get_or_insert(0.0);
             }
         }
-        (new.workspace, new.actor) = (self.workspace.to_owned(), self.actor.to_owned());
+        new.workspace = self.workspace.to_owned();
+        new.actor = self.actor.to_owned();
         step(rpc::integrations::Put, new, |saved| {
             let content = saved
                 .integration
@@ -213,6 +214,7 @@ impl Steps<'_> {
         let name = object.name.clone();
         let note = self.note.to_owned();
         let expected_revision = Some(state.revision);
+
         match object.kind {
             Kind::Journey => self.publish(object, text, state),
             Kind::Template => step(

@@ -38,8 +38,10 @@ pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
             );
             return Err(error_at(key.line, key.column, why));
         };
-        (*node, varies) = (value.clone(), true);
+        *node = value.clone();
+        varies = true;
     }
+
     let children: Vec<&mut Node> = match &mut node.kind {
         NodeKind::List(items) => items.iter_mut().collect(),
         NodeKind::Map(entries) => entries.iter_mut().map(|(_, value)| value).collect(),
@@ -274,6 +276,7 @@ impl Yaml {
     fn lines(&self) -> Vec<String> {
         let indent = |line: String| if line.is_empty() { line } else { format!("  {line}") };
         let mut lines = Vec::new();
+
         match self {
             Yaml::Plain(plain) => lines.push(plain.clone()),
             Yaml::Text(text) if fits_a_block(text) => {

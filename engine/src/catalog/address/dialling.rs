@@ -169,6 +169,7 @@ pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
     if let Phone::International(_) = phone {
         return forms;
     }
+
     let readings = home.map(|home| home.readings(digits)).unwrap_or_default();
     for number in &readings {
         add_spellings(&mut forms, number);
@@ -176,12 +177,14 @@ pub fn forms(phone: &Phone, home: Option<&Country>) -> BTreeSet<String> {
     if !readings.is_empty() {
         return forms;
     }
+
     if let Some(number) = digits.strip_prefix(AMERICAN_EXIT) {
         add_spellings(&mut forms, number);
     }
     // Spreadsheets drop leading zeros.
     let significant = digits.trim_start_matches('0');
     forms.extend([significant.to_owned(), format!("0{significant}")]);
+
     for sharing in COUNTRIES.chunk_by(|a, b| a.code == b.code) {
         let code = &sharing[0].code;
         let mut variants = sharing[0].variants(digits);

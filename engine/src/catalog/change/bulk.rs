@@ -78,9 +78,11 @@ impl Catalog {
         let mut singles = 1;
         while backlog.has_more() {
             let turn = self.turns.take(LANE).await;
+
             let is_batched = self.level.has(Feature::ReservationBatches);
             let limit = if is_batched { BATCH_RESERVATIONS } else { singles };
             let batch = backlog.take(limit, |_| Some(1));
+
             let reservations: Vec<_> = batch
                 .iter()
                 .filter(|w| known(&w.request).is_none())
@@ -91,12 +93,14 @@ impl Catalog {
             } else {
                 reservations.into_iter().map(Change::ReserveEntry).collect()
             };
+
             let started = Instant::now();
             let commit = |change| self.commit(change, "", Vec::new(), turn.clone());
             let results = join_all(changes.into_iter().map(commit)).await;
             drop(turn);
             singles = singles_after(results.iter().flatten().count(), started.elapsed());
             let failure = results.into_iter().find_map(Result::err);
+
             // Read each result from the state. An applied reservation either holds a place or found
             // the cap full, so no result means that its proposal failed.
             for waiter in batch {

@@ -64,12 +64,14 @@ impl Catalog {
         let serve = |backlog| self.clone().propose_list_changes(backlog);
         let mut seat =
             self.list.submit(request, until, serve).await.map_err(|_| ChangeError::Busy)??;
+
         {
-            let mut draft = seat.draft.lock();
-            let draft = draft.as_mut().ok_or(ChangeError::Busy)?;
+            let mut guard = seat.draft.lock();
+            let draft = guard.as_mut().ok_or(ChangeError::Busy)?;
             if let Some(latest) = draft.latest.take() {
                 Arc::make_mut(&mut draft.state).suppressions.change(latest);
             }
+
             draft.latest = prepare(&draft.state).map_err(ChangeError::Refused)?;
             if let Some(change) = draft.latest.clone() {
                 let rows = self.audit_rows(&draft.state, &Change::Suppressions(change.clone()));
@@ -81,6 +83,7 @@ impl Catalog {
                 combined.remove.extend(remove);
             }
         }
+
         drop(seat.preparing);
         // A caller with nothing to change waits too, because it may rely on an earlier change in
         // the batch.
@@ -101,6 +104,7 @@ impl Catalog {
                 (*workspace == request.workspace && *removes == request.removes)
                     .then_some(request.addresses)
             });
+
             let Some(until) = batch.iter().map(|waiter| waiter.until).max() else {
                 continue;
             };
@@ -108,6 +112,7 @@ impl Catalog {
                 Ok(()) => self.group.read_index(until).await.map_err(not_owner),
                 Err(error) => Err(error),
             };
+
             let draft = Arc::new(Mutex::new(Some(Draft {
                 state: self.state(),
                 latest: None,
@@ -121,6 +126,7 @@ impl Catalog {
                 waiter.respond(seat.clone());
             }
             drop(seat);
+
             let _ = timeout_at(until, prepared.recv()).await;
             let entry = draft.lock().take().and_then(|d| Some((d.combined?, d.rows)));
             let committed = match entry {

@@ -74,7 +74,8 @@ impl Rehearsal {
     }
 
     async fn update_view(&self) -> Result<(), ChangeError> {
-        let (state, old) = (self.state(), self.view());
+        let state = self.state();
+        let old = self.view();
         if state.position != old.position {
             let view = tokio::task::spawn_blocking(move || View::build(&state, &old))
                 .await

@@ -26,8 +26,8 @@ pub(super) struct Turn {
 
 impl Turns {
     pub(super) async fn take(&self, lane: &'static str) -> Turn {
-        let lane = self.lanes.lock().entry(lane).or_default().clone();
-        let lane = lane.lock_owned().await;
+        let queue = self.lanes.lock().entry(lane).or_default().clone();
+        let lane = queue.lock_owned().await;
         let turn = self.turn.clone().lock_owned().await;
         Turn { _guards: Arc::new([turn, lane]) }
     }

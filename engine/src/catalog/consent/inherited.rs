@@ -97,6 +97,7 @@ impl CatalogState {
         if self.erasures.count() == 0 || list.count(workspace) == 0 {
             return found;
         }
+
         // Skip the addresses that the person still has, because the ordinary lookup checks them.
         let is_current = |hashed: &str| {
             who.addresses
@@ -104,6 +105,7 @@ impl CatalogState {
                 .flat_map(|address| self.matching_forms(workspace, address))
                 .any(|form| hashed_address(workspace, &form) == hashed)
         };
+
         for identifier in &who.identifiers {
             let record = RecordId::of(workspace, identifier);
             let (left, joined): (Vec<_>, Vec<_>) = list
@@ -112,6 +114,7 @@ impl CatalogState {
                 .partition(|entry| entry.reason == LEFT);
             let holds = |entry: &Suppression| joined.iter().all(|consent| consent.at <= entry.at);
             found.opt_outs.extend(left.into_iter().filter(holds));
+
             for hashed in self.erasures.emails_of(&record.to_string()) {
                 let listed =
                     list.listed_as(workspace, &hashed).chain(list.readable(workspace, &hashed));

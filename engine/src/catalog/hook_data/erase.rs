@@ -42,6 +42,7 @@ impl OfHook {
         let Some(until) = erasures.iter().map(|e| covered_until(e)).max() else {
             return;
         };
+
         let mut everyone_until = i64::MIN;
         for erasure in erasures {
             if erasure.pseudonym.is_empty() {
@@ -54,18 +55,21 @@ impl OfHook {
         while (self.records.oldest_time()).is_some_and(|time| time <= everyone_until) {
             self.forget_oldest_record(workspace);
         }
+
         let dropped = self.dropped.clone();
         for event in dropped.after(0).filter(|event| event.at <= until) {
             self.dropped.remove(event.number);
         }
+
         let hashes: BTreeSet<&String> = erasures.iter().flat_map(|e| &e.addresses).collect();
         let waiting = self.waiting.clone();
         for mut event in waiting.after(0).filter(|event| event.at <= until) {
             let route = self.route(&event);
-            let is_theirs = match route.is_empty() {
-                true if Feature::ErasureMatching.is_available_at(level) => false,
-                true => matches_at_level_9(&event, workspace, &hashes),
-                false => route.iter().all(|link| link.customer.is_none()),
+            let is_theirs = if route.is_empty() {
+                !Feature::ErasureMatching.is_available_at(level)
+                    && matches_at_level_9(&event, workspace, &hashes)
+            } else {
+                route.iter().all(|link| link.customer.is_none())
             };
             if is_theirs || event.at <= everyone_until {
                 self.waiting.remove(event.number);

@@ -122,7 +122,8 @@ impl Records {
     /// Adds the links of `new` to its record.
     pub fn link(&mut self, workspace: &str, new: HookRecord, at: i64) {
         let mut record = self.remove(workspace, &new.key).unwrap_or_default();
-        (record.key, record.touched_at) = (new.key, at);
+        record.key = new.key;
+        record.touched_at = at;
         for link in new.links {
             add(&mut record.links, link);
         }

@@ -84,6 +84,7 @@ impl HookData {
                 .or_default()
                 .push((erasure, Person::erased_by(erasure)));
         }
+
         let mut changes = Vec::new();
         let mut doubtful = BTreeMap::new();
         for (workspace, people) in workspaces {
@@ -102,6 +103,7 @@ impl HookData {
                     }
                 }
             }
+
             changes.extend(numbers.into_iter().map(|(hook, remove)| HookDataChange {
                 workspace: workspace.to_owned(),
                 hook: hook.to_owned(),

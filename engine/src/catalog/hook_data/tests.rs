@@ -158,6 +158,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         ..HookDataChange::default()
     };
     store.apply(dropped, 2);
+
     let erasure = Erasure {
         id: "1".to_owned(),
         workspace: SPACE.to_owned(),
@@ -169,15 +170,18 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         ..Erasure::default()
     };
     let retention = Erasure { inactive_before: Some(1), ..erasure.clone() };
+
     store.apply(link(8, "=ann", 9), 9);
     store.data.erase(&[&retention], 9);
     assert_eq!(store.recipients(8, 30), "ann", "an order after the cutoff");
     assert_eq!(store.lists(), (3, 1));
     assert_eq!(store.recipients(1, 5), "erased");
+
     let mut restored = store.data.clone();
     restored.erase_offline(std::slice::from_ref(&erasure));
     store.data.erase(&[&erasure], 9);
     assert_eq!(restored.to_stored(), store.data.to_stored());
+
     store.erasures.put(erasure);
     store.apply(link(6, "=ann", 9), 12);
     assert_eq!(store.lists(), (1, 0));
@@ -186,6 +190,7 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
     store.apply(link(7, "=ann", 20), 20);
     let found = [1, 2, 6, 7].map(|record| store.recipients(record, 30));
     assert_eq!(found, ["erased", "bob", "erased", "ann"]);
+
     store.apply(HookDataChange::default(), 4 * DAY);
     assert_eq!(store.lists(), (0, 0));
 }

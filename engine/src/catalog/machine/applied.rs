@@ -52,14 +52,17 @@ impl CatalogState {
         let Some(change) = entry.change.as_ref().filter(|_| is_on) else {
             return Vec::new();
         };
+
         let edit = |workspace: &str, kind: &str, name: &str, exists: bool| {
             let mut record = self.applied_record(workspace, format!("{kind}/{name}"));
-            (record.actor, record.at) = (entry.actor.clone(), entry.at);
+            record.actor = entry.actor.clone();
+            record.at = entry.at;
             Edit { record, exists }
         };
         let text = |kind: &str, name: &str, c: &stored::DraftChange| {
             edit(&c.workspace, kind, name, c.save.is_some())
         };
+
         vec![match change {
             Change::Template(c) => text("template", &c.journey.to_lowercase(), c),
             Change::Picture(c) => text("picture", &c.journey, c),
@@ -88,8 +91,9 @@ impl CatalogState {
                 Some(paths_change::Change::Active(_)) | None => return Vec::new(),
             },
             Change::Titles(c) => {
-                let titles = c.titles.iter();
-                return titles
+                return c
+                    .titles
+                    .iter()
                     .map(|t| edit(&t.workspace, "titles", &t.r#type, !t.title.is_empty()))
                     .collect();
             }

@@ -22,6 +22,7 @@ impl CatalogState {
                 p.version, p.journey
             ));
         }
+
         let journey =
             self.journeys.entry((p.workspace.clone(), p.journey.clone())).or_insert_with(|| {
                 stored::CatalogJourney {
@@ -34,6 +35,7 @@ impl CatalogState {
         if std::mem::take(&mut journey.deleted) {
             journey.state = sojourn_proto::v1::JourneyState::Active as i32 as u32;
         }
+
         match journey.versions.iter_mut().find(|v| v.version == p.version) {
             Some(version) => {
                 version.deleted = false;
@@ -55,10 +57,12 @@ impl CatalogState {
                 deleted: false,
             }),
         }
+
         journey.live = p.version;
         journey.rollout = p.rollout;
         if Feature::Audiences.is_available_at(self.cluster.level) {
-            (journey.live_position, journey.live_at) = (index, at);
+            journey.live_position = index;
+            journey.live_at = at;
         }
         Ok(())
     }
@@ -75,7 +79,8 @@ impl CatalogState {
             // treat it as newly published, so that they are scheduled again from now.
             let returns = journey.deleted && !s.deleted;
             if returns && Feature::Audiences.is_available_at(self.cluster.level) {
-                (journey.live_position, journey.live_at) = (index, at);
+                journey.live_position = index;
+                journey.live_at = at;
             }
             journey.state = s.state;
             journey.entries_wait = s.entries_wait;

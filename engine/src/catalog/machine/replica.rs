@@ -28,6 +28,7 @@ impl Machine for CatalogMachine {
                 at.index
             );
             list_changes::note(&mut self.list_journal.lock(), at.index, &change);
+
             let mut state = self.state.lock();
             let state = Arc::make_mut(&mut *state);
             let cluster = state.cluster.position;
@@ -36,6 +37,7 @@ impl Machine for CatalogMachine {
             if conflict.is_none() {
                 audit::catalog::append(&mut state.audit, &self.history, at.index, rows);
             }
+
             if state.cluster.position != cluster {
                 self.cluster.send_replace(Arc::new(state.cluster.clone()));
             }

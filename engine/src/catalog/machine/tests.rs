@@ -66,6 +66,7 @@ fn stored_catalog(level: u32, entries: usize) -> stored::Catalog {
         suppressions: vec![entry(n)],
         ..Default::default()
     };
+
     stored::Catalog {
         position: 300,
         level,
@@ -135,7 +136,8 @@ fn a_cut_is_restored_from_its_chunks_or_from_history() {
     for level in [8, 9] {
         let bytes = stored_catalog(level, 800).encode_to_vec();
         let machine = CatalogMachine::with(history.clone(), decode(&bytes, 999).unwrap());
-        let (expected, mut cut) = (machine.state(), machine.cut(at, true));
+        let expected = machine.state();
+        let mut cut = machine.cut(at, true);
         machine.set(CatalogState::default());
         cut.before(b"manifest").unwrap();
         // At feature level 8, the history store's copy must be a single value, because that is how

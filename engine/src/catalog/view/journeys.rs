@@ -127,6 +127,7 @@ pub(super) fn journey_view(
                 counters.rename(fresh);
             }
         }
+
         let same =
             known.filter(|k| k.note == v.note && k.tests == v.tests && k.deleted == v.deleted);
         let version = same.cloned().unwrap_or_else(|| {
@@ -145,6 +146,7 @@ pub(super) fn journey_view(
         });
         versions.insert(v.version, version);
     }
+
     JourneyView {
         name: name.to_owned(),
         state: state_from(journey.state),

@@ -97,6 +97,7 @@ pub(crate) async fn put(
     names("account.sources", &given.sources)?;
     names("account.certificate_names", &given.certificate_names)?;
     let grants = grants(space, &given.grants)?;
+
     let changed = access::change(api, call, by, |state| {
         let old = state.account(space, name);
         if let Some(old) = old {
@@ -108,6 +109,7 @@ pub(crate) async fn put(
             }
             call.caller.may_grant(state, &old.grants)?;
         }
+
         call.caller.may_grant(state, &grants)?;
         let is_new = |grant: &&v1::Grant| old.is_none_or(|old| !old.grants.contains(grant));
         for grant in grants.iter().filter(is_new) {
@@ -115,6 +117,7 @@ pub(crate) async fn put(
                 sojourn_node_runtime::workspaces::require_open(api, &grant.workspace)?;
             }
         }
+
         let id = old.map_or_else(|| state.next_principal(), |old| old.id);
         let is_taken = |name: &&String| state.certificate_holder(name).is_some_and(|by| by != id);
         if let Some(taken) = given.certificate_names.iter().find(is_taken) {
@@ -122,6 +125,7 @@ pub(crate) async fn put(
                 "the certificate name {taken} already identifies another service account"
             )));
         }
+
         let new = Principal {
             id,
             name: name.to_owned(),
@@ -145,6 +149,7 @@ pub(crate) async fn put(
         let differs = old.is_none_or(|old| **old != new);
         Ok(differs.then(|| AccessChange { put_principals: vec![new], ..AccessChange::default() }))
     });
+
     let state = changed.await?;
     let unconfirmed_nodes = access::confirm(api, call).await;
     let mut accounts = described(&state, space).into_iter();

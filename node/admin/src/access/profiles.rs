@@ -21,6 +21,7 @@ pub(crate) async fn list(
 ) -> Result<v1::ListProfilesResponse, Status> {
     let state = api.catalog.access();
     let space = place(&request.workspace)?;
+
     let built_in = BUILT_IN.iter().map(|profile| v1::Profile {
         name: profile.name.to_owned(),
         description: profile.description.to_owned(),
@@ -37,6 +38,7 @@ pub(crate) async fn list(
         description: permission.description().to_owned(),
         cluster: permission.is_cluster_wide(),
     });
+
     Ok(v1::ListProfilesResponse {
         profiles: built_in.chain(custom).collect(),
         permissions: permissions.collect(),
@@ -86,12 +88,14 @@ pub(crate) async fn put(
             format!("{cluster} concerns the cluster, so only a cluster-wide profile can have it");
         return Err(errors::invalid_field("profile.permissions", text));
     }
+
     // Implied permissions are not stored, so that they go with the one that implies them.
     let mut names = wanted.names();
     let implied = Permission::CustomersDownload.name();
     names.retain(|name| name != implied || given.permissions.contains(name));
     let profile =
         v1::Profile { permissions: names, built_in: false, workspace: space.to_owned(), ..given };
+
     let changed = access::change(api, call, by, |state| {
         let old = editable(state, call, space, &profile.name)?;
         call.caller.may_delegate(state, wanted, space)?;
@@ -107,6 +111,7 @@ pub(crate) async fn put(
             ..AccessChange::default()
         }))
     });
+
     changed.await?;
     access::confirm(api, call).await;
     Ok(v1::PutProfileResponse { profile: Some(profile) })
@@ -121,10 +126,12 @@ pub(crate) async fn delete(
     let by = actor(&request.actor)?;
     let name = request.name.as_str();
     let mut deleted = false;
+
     let changed = access::change(api, call, by, |state| {
         let Some(profile) = editable(state, call, space, name)? else {
             return Ok(None);
         };
+
         let uses = |grant: &v1::Grant| {
             grant.profile == name && (space == EVERYWHERE || grant.workspace == space)
         };
@@ -134,9 +141,11 @@ pub(crate) async fn delete(
                 holder.name
             )));
         }
+
         deleted = true;
         Ok(Some(AccessChange { delete_profiles: vec![profile.clone()], ..AccessChange::default() }))
     });
+
     changed.await?;
     Ok(v1::DeleteProfileResponse { deleted })
 }

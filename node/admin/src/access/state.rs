@@ -24,12 +24,14 @@ pub(crate) async fn who_am_i(
     let caller = call.caller;
     let principal = caller.record(&state);
     let credential = caller.credential(&state);
+
     let kind = match principal {
         Some(principal) if principal.account.is_some() => v1::CallerKind::ServiceAccount,
         Some(_) => v1::CallerKind::Person,
         None if caller.via == Via::Socket => v1::CallerKind::LocalAdministrator,
         None => v1::CallerKind::Anonymous,
     };
+
     let workspaces = caller.places(&state).into_iter().map(|place| {
         let grants = principal
             .into_iter()
@@ -41,6 +43,7 @@ pub(crate) async fn who_am_i(
             profiles: grants.map(|grant| grant.profile.clone()).collect(),
         }
     });
+
     Ok(v1::WhoAmIResponse {
         feature_level: api.catalog.level().get(),
         cluster: api.membership.cluster.clone(),
@@ -73,9 +76,11 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
     if state.guarded {
         return report;
     }
+
     if let Err(status) = api.require(Feature::AccessControl) {
         report.obstacles.push(status.message().to_owned());
     }
+
     let request = v1::GetNodeAccessRequest { position: 0, details: true };
     let mut seen = api.observed.anonymous.recent();
     let own = api.membership.listeners.obstacles().iter();
@@ -95,6 +100,13 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
             )),
         }
     }
+
+    report.anonymous_callers = merge_callers(seen);
+    report
+}
+
+/// Adds up the nodes' counts for each address, program and workspace.
+fn merge_callers(seen: Vec<v1::AnonymousCaller>) -> Vec<v1::AnonymousCaller> {
     let mut merged: BTreeMap<_, v1::AnonymousCaller> = BTreeMap::new();
     for one in seen {
         let key = [&one.address, &one.program, &one.workspace].map(String::clone);
@@ -106,8 +118,7 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
         };
         merged.insert(key, sum);
     }
-    report.anonymous_callers = merged.into_values().collect();
-    report
+    merged.into_values().collect()
 }
 
 pub(crate) async fn get(

@@ -125,6 +125,7 @@ fn check_scope(
         let text = format!("service account {} {what}", account.name);
         Err(errors::invalid_field(field, text))
     };
+
     let held = account
         .grants
         .iter()
@@ -134,6 +135,7 @@ fn check_scope(
     if let Some(missing) = wanted.without(held).iter().next() {
         return invalid("scope.permissions", format!("does not have {missing}"));
     }
+
     names("scope.workspaces", &scope.workspaces)?;
     for name in &scope.workspaces {
         let name = place(name)?;
@@ -142,6 +144,7 @@ fn check_scope(
             return invalid("scope.workspaces", format!("has no access to {name}"));
         }
     }
+
     names("scope.sources", &scope.sources)?;
     let allowed = account.account.as_ref().map(|account| &account.sources);
     if let Some(allowed) = allowed.filter(|allowed| !allowed.is_empty())
@@ -184,12 +187,14 @@ pub(crate) async fn create(
     let default = duration("lifetime_seconds", DEFAULT_LIFETIME)?;
     let lifetime = lifetime(request.lifetime_seconds, request.never_expires, Some(default))?;
     let scope = request.scope.clone().unwrap_or_default();
+
     let secret = token::generate(TokenKind::Service);
     let mut created = None;
     let changed = access::change(api, call, by, |state| {
         let account = account(state, space, &request.account)?;
         call.caller.may_grant(state, &account.grants)?;
         check_scope(state, account, &scope)?;
+
         let token = Credential {
             name: request.name.clone(),
             issuer: issuer(api, call, state),
@@ -199,6 +204,7 @@ pub(crate) async fn create(
         created = Some(to_proto(account, &token));
         Ok(Some(AccessChange { put_credentials: vec![token], ..AccessChange::default() }))
     });
+
     changed.await?;
     // The caller may use the token on any node straight away.
     access::confirm(api, call).await;
@@ -215,6 +221,7 @@ pub(crate) async fn rotate(
     let id = token_id(&request.id)?;
     let overlap = request.overlap_seconds.unwrap_or(DEFAULT_OVERLAP);
     let overlap = duration("overlap_seconds", overlap)?;
+
     let secret = token::generate(TokenKind::Service);
     let mut response = v1::RotateTokenResponse::default();
     let changed = access::change(api, call, by, |state| {
@@ -230,6 +237,7 @@ pub(crate) async fn rotate(
                 old.replaced_by
             )));
         }
+
         let inherited = old.expires_at.map(|at| at - old.created_at);
         let lifetime = lifetime(request.lifetime_seconds, request.never_expires, inherited)?;
         let new = Credential {
@@ -238,16 +246,19 @@ pub(crate) async fn rotate(
             scope: old.scope.clone(),
             ..issue(state, &secret, account, lifetime, by)?
         };
+
         let end = new.created_at + overlap;
         let old = Credential {
             expires_at: Some(old.expires_at.map_or(end, |at| at.min(end))),
             replaced_by: new.id.clone(),
             ..old.clone()
         };
+
         response.token = Some(to_proto(account, &new));
         response.old = Some(to_proto(account, &old));
         Ok(Some(AccessChange { put_credentials: vec![new, old], ..AccessChange::default() }))
     });
+
     changed.await?;
     access::confirm(api, call).await;
     Ok(v1::RotateTokenResponse { secret, ..response })

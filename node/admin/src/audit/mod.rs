@@ -60,6 +60,7 @@ impl AuditService {
         if request.resume_token.is_empty() && reader.filter().since.is_none() {
             reader.skip_to_end(&call).await?;
         }
+
         let first = v1::WatchAuditResponse { rows: Vec::new(), resume_token: reader.token() };
         let rest = stream::try_unfold((reader, permit), |(mut reader, permit)| async move {
             let rows = loop {
@@ -74,6 +75,7 @@ impl AuditService {
             let resume_token = reader.token();
             Ok(Some((v1::WatchAuditResponse { rows, resume_token }, (reader, permit))))
         });
+
         let closing = self.api.closing.clone().cancelled_owned();
         Ok(stream::iter([Ok(first)]).chain(rest).take_until(closing).boxed())
     }

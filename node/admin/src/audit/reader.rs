@@ -45,6 +45,7 @@ impl Reader {
     ) -> Result<Reader, Status> {
         let place = if place == EVERYWHERE { place } else { workspace(place)? };
         let mut filter = filter.unwrap_or_default();
+
         for (field, text) in [
             ("filter.actor", &filter.actor),
             ("filter.operation", &filter.operation),
@@ -64,6 +65,7 @@ impl Reader {
                 "expected ok, denied or unauthenticated",
             ));
         }
+
         let state = api.catalog.state();
         if let Some(customer) = filter.customer.take() {
             if place == EVERYWHERE {
@@ -75,6 +77,7 @@ impl Reader {
             filter.pseudonym =
                 pseudonym_text(Some(state.hooks.key().unwrap_or_default()), place, &customer);
         }
+
         let access = &state.access;
         if !filter.actor.is_empty() {
             filter.actor = names::actor(access, place, &filter.actor)?;
@@ -82,6 +85,7 @@ impl Reader {
         if let Some(ids) = names::person(access, &filter.object) {
             filter.object = ids;
         }
+
         Ok(Reader {
             api: api.clone(),
             workspace: place.to_owned(),

@@ -69,6 +69,7 @@ impl Archive {
     ) -> Result<Archive, BackupError> {
         let keys = Keys::read(key_file)?;
         let recipient = keys.recipient();
+
         match Location::parse(place).map_err(BackupError::Usage)? {
             Location::Folder(dir) => {
                 let name = dir.display().to_string();
@@ -222,8 +223,9 @@ impl Archive {
             Err(BackupError::Damaged(_)) => return Ok(None),
             file => file?,
         };
-        let body = file.split_first_chunk::<4>();
-        let body = body.filter(|(sum, body)| u32::from_le_bytes(**sum) == crc32c::crc32c(body));
+        let body = file
+            .split_first_chunk::<4>()
+            .filter(|(sum, body)| u32::from_le_bytes(**sum) == crc32c::crc32c(body));
         Ok(body.and_then(|(_, body)| M::decode(body).ok()))
     }
 
@@ -353,6 +355,7 @@ impl Archive {
             name.split('/').next().and_then(time_of).is_some_and(|at| at < before)
         };
         let is_old = |name: &str| is_older(name, newest.keep_days);
+
         let mut old = Vec::new();
         let mut needed = BTreeSet::new();
         for id in listing.ids() {
@@ -364,6 +367,7 @@ impl Archive {
                 needed.extend(manifest.objects().map(|object| object.name.clone()));
             }
         }
+
         for id in &old {
             self.delete(&Self::manifest_name(id)).await?;
         }

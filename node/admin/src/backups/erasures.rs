@@ -46,6 +46,7 @@ pub async fn record_at(
     if !is_scheduled && archive.oldest_of(cluster).await?.is_none() {
         return Err(BackupError::Store(format!("{place} has no backup of this cluster")));
     }
+
     loop {
         for erasure in erasures {
             archive.write_message(&name_of(erasure), erasure).await?;
@@ -131,6 +132,7 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
             *endpoint = unquoted;
         }
     }
+
     let ids: BTreeSet<String> = newer.iter().map(|e| e.id.clone()).collect();
     let is_recent = |e: &Erasure| e.settled_at == 0 || e.settled_at > at - SETTLED_MARGIN;
     let mut due: Vec<Erasure> =
@@ -142,12 +144,14 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     if due.iter().any(needs_matching) {
         rest.level = rest.level.max(Feature::ErasureMatching.min_level());
     }
+
     let mut hook_data = HookData::from_stored(std::mem::take(&mut rest.hook_data));
     hook_data.erase_offline(&due);
     rest.hook_data = hook_data.to_stored();
     let mut feed = SuppressionFeed::from_stored(&rest.streamed_suppressions);
     feed.erase(&Vec::from_iter(&due));
     rest.streamed_suppressions = feed.to_stored();
+
     if due.iter().any(|erasure| erasure.inactive_before.is_some()) {
         // The original cluster has reached this level since the backup.
         rest.level = rest.level.max(Feature::CustomerRetention.min_level());

@@ -26,11 +26,13 @@ impl Keys {
         let Some(path) = path else {
             return Ok(Keys::default());
         };
+
         let file = path.display().to_string();
         let mut text = Zeroizing::new(String::with_capacity(FILE_BYTES as usize));
-        let opened = std::fs::File::open(path);
-        let read = opened.and_then(|opened| opened.take(FILE_BYTES).read_to_string(&mut text));
-        read.map_err(|e| BackupError::Key(format!("cannot read the key file {file}: {e}")))?;
+        std::fs::File::open(path)
+            .and_then(|opened| opened.take(FILE_BYTES).read_to_string(&mut text))
+            .map_err(|e| BackupError::Key(format!("cannot read the key file {file}: {e}")))?;
+
         let invalid = |what: String| {
             BackupError::Key(format!(
                 "{file} is not a valid key file: {what}; expected AGE-SECRET-KEY-1…, as `sojourn backup keygen` and \
@@ -45,6 +47,7 @@ impl Keys {
                 identities.push(Identity::parse(line).ok_or_else(wrong)?);
             }
         }
+
         if identities.is_empty() {
             return Err(invalid("it contains no key".to_owned()));
         }

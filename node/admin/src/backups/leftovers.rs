@@ -86,6 +86,7 @@ impl Leftovers {
             );
             receipt.notes.push(note);
         }
+
         for ((place, cluster), backups) in self.found.lock().iter() {
             let expiries =
                 || backups.iter().filter(|one| one.full_at < erased_at).map(|one| one.expires_at);
@@ -113,12 +114,14 @@ impl Leftovers {
             plan.to.as_deref().and_then(|to| Location::parse(to).ok()).map(|to| to.name());
         let mut listed = BTreeMap::<String, (Option<Archive>, Instant)>::new();
         let mut last_backup = None;
+
         loop {
             let cluster = node.topology.cluster();
             if last_backup != cluster.last_backup {
                 last_backup.clone_from(&cluster.last_backup);
                 listed.clear();
             }
+
             let mut places = BTreeSet::from_iter(node.catalog.state().erasures.locations.clone());
             places.extend(scheduled.clone());
             places.extend(
@@ -129,6 +132,7 @@ impl Leftovers {
                     .filter(|place| !place.is_empty()),
             );
             self.found.lock().retain(|(place, _), _| places.contains(place));
+
             for place in places {
                 let is_current =
                     match listed.get(&place).filter(|(_, until)| Instant::now() < *until) {
@@ -184,6 +188,7 @@ impl Leftovers {
             tokio::task::spawn_blocking(move || Archive::open(&owned, false, credentials, None))
                 .await
                 .map_err(BackupError::store)??;
+
         let backups = Backups::read(&archive).await?;
         let logs = files::list(&archive, CONSENT).await?;
         let state = node.catalog.state();
@@ -191,6 +196,7 @@ impl Leftovers {
             None => Some(&node.cluster),
             Some(_) => Some(&state.erasures.origin).filter(|origin| !origin.is_empty()),
         };
+
         let mut all = self.found.lock();
         all.retain(|(own, _), _| own != place);
         for backup in backups.intact().filter(|backup| backup.cluster != node.cluster) {

@@ -55,6 +55,7 @@ pub async fn make(
 ) -> Result<Made, BackupError> {
     let status = client.cluster_status().await?;
     let client = client.with_deadline(crate::limits::DEADLINE_MAX);
+
     let key = archive.keys.recipient().map(|key| key.to_string());
     let level = sojourn_sdk::feature_level(&status);
     if key.is_some() && !Feature::EncryptedBackups.is_available_at(level) {
@@ -62,12 +63,14 @@ pub async fn make(
         let why = Feature::EncryptedBackups.unavailable_at(level);
         return Err(BackupError::Usage(why));
     }
+
     // A forgotten or wrong key must not silently change how a location is encrypted.
     let newest = archive.newest().await?;
     if let Some(newest) = &newest {
         archive.keys.require(newest)?;
     }
     let is_new_key = key.is_some() && newest.is_none_or(|newest| newest.encrypted_for != key);
+
     let listing = archive.list().await?;
     let ids = listing.ids();
     let mut now = timestamp(status.at);
@@ -92,46 +95,22 @@ pub async fn make(
     while ids.contains(&manifest::id_of(now).as_str()) {
         now += SignedDuration::from_secs(1);
     }
-    let mut attempts = 0;
-    let (session, mut manifest) = loop {
-        // A random part in object names separates backups made in the same second. Simulations
-        // never run this.
-        #[allow(clippy::disallowed_methods)]
-        let session = rand::random();
-        let attempt = Attempt {
-            client: &client,
-            archive,
-            session,
-            id: manifest::id_of(now),
-            base: base.as_ref(),
-        };
-        let failure = match attempt.copy_all(&status).await {
-            Ok(manifest) => break (session, manifest),
-            Err(failure) => failure,
-        };
-        // Cleanup is best effort: anything left over is released and deleted later.
-        let brief = client.with_deadline(Duration::from_secs(2));
-        drop(brief.backup_finish(v1::FinishBackupRequest { session, made: None }).await);
-        drop(archive.discard(&attempt.stem()).await);
-        attempts += 1;
-        match failure {
-            Failure::Diverged => base = None,
-            Failure::Other(BackupError::Cluster(error))
-                if error.is_not_found() && attempts < ATTEMPTS => {}
-            Failure::Other(error) => return Err(error),
-        }
-    };
+
+    let (session, mut manifest) = copy_with_retries(&client, archive, &status, now, base).await?;
+
     let default_days = config::Config::default().backup.keep_days;
     let cluster_days = Some(manifest.keep_days).filter(|days| *days > default_days);
     manifest.keep_days = match retention {
         Retention::Exactly(days) | Retention::AtLeast(days) => days,
         Retention::Default => cluster_days.unwrap_or(default_days),
     };
+
     if is_new_key {
         super::erasures::encrypt_again(archive).await?;
     }
     super::erasures::record_from(archive, &manifest).await?;
     archive.put_manifest(&manifest).await?;
+
     let made = Some(v1::BackupInfo {
         id: manifest.id.clone(),
         at: manifest.at.as_microsecond(),
@@ -145,6 +124,7 @@ pub async fn make(
     if let Err(error) = client.backup_finish(v1::FinishBackupRequest { session, made }).await {
         warnings.push(format!("the cluster did not record the backup: {error}"));
     }
+
     let promised_days = |old: &Manifest| match (retention, old.keep_days) {
         (Retention::Exactly(_), _) => 0,
         // Earlier releases did not record it.
@@ -161,6 +141,43 @@ pub async fn make(
         warnings.push(format!("the consent log was not pruned: {error}"));
     }
     Ok(Made { manifest, deleted, warnings })
+}
+
+/// Copies every group to the archive, and returns the session and its manifest. Starts again
+/// without `base` if the history has diverged from it.
+async fn copy_with_retries(
+    client: &Client,
+    archive: &Archive,
+    status: &v1::ClusterStatus,
+    now: jiff::Timestamp,
+    mut base: Option<Manifest>,
+) -> Result<(u64, Manifest), BackupError> {
+    let mut attempts = 0;
+    loop {
+        // A random part in object names separates backups made in the same second. Simulations
+        // never run this.
+        #[allow(clippy::disallowed_methods)]
+        let session = rand::random();
+        let attempt =
+            Attempt { client, archive, session, id: manifest::id_of(now), base: base.as_ref() };
+        let failure = match attempt.copy_all(status).await {
+            Ok(manifest) => return Ok((session, manifest)),
+            Err(failure) => failure,
+        };
+
+        // Cleanup is best effort: anything left over is released and deleted later.
+        let brief = client.with_deadline(Duration::from_secs(2));
+        drop(brief.backup_finish(v1::FinishBackupRequest { session, made: None }).await);
+        drop(archive.discard(&attempt.stem()).await);
+
+        attempts += 1;
+        match failure {
+            Failure::Diverged => base = None,
+            Failure::Other(BackupError::Cluster(error))
+                if error.is_not_found() && attempts < ATTEMPTS => {}
+            Failure::Other(error) => return Err(error),
+        }
+    }
 }
 
 enum Failure {
@@ -246,11 +263,12 @@ impl Attempt<'_> {
         let marks = self.mark_shards(status).await?;
         // Mark the catalog last, so that it has every version that a shard has used.
         let catalog = self.mark(None, false).await?;
+
         let at = timestamp(marks.iter().map(|(_, mark)| mark.at).fold(catalog.1.at, i64::min));
         // the mark of a server before level 8 has no level
-        let level = catalog.1.feature_level;
-        let level = level.max(sojourn_sdk::feature_level(status));
+        let level = catalog.1.feature_level.max(sojourn_sdk::feature_level(status));
         let keep_days = u16::try_from(catalog.1.keep_days).unwrap_or(u16::MAX);
+
         let catalog = self.copy(catalog).await?;
         let mut by_node: BTreeMap<u64, Vec<Marked>> = BTreeMap::new();
         for marked in marks {
@@ -265,6 +283,7 @@ impl Attempt<'_> {
         });
         let shards: BTreeMap<_, _> =
             futures::future::try_join_all(copies).await?.into_iter().flatten().collect();
+
         let key = self.archive.keys.recipient();
         Ok(Manifest {
             format: key.as_ref().map_or(manifest::FORMAT, |_| manifest::ENCRYPTED_FORMAT),
@@ -292,6 +311,7 @@ impl Attempt<'_> {
             let stem = format!("{}-{group}-{kind}-{}", self.stem(), objects.len());
             self.archive.put(&stem, pages).await.map(|object| objects.push(object))
         };
+
         let mut request =
             v1::ReadBackupRequest { session: self.session, shard, node: mark.node, page: 0 };
         let mut is_history = shard.is_some();
@@ -307,12 +327,14 @@ impl Attempt<'_> {
                 put(is_history, pages).await?;
                 break page;
             }
+
             request.page += 1;
             tokio::time::sleep_until(
                 asked + Duration::from_secs_f64(page.data.len() as f64 / BYTES_PER_SECOND),
             )
             .await;
         };
+
         let mut segments = self.history_of(shard).to_vec();
         if segments.last().is_some_and(|before| before.newest != last.continues) {
             return Err(Failure::Diverged);

@@ -217,9 +217,11 @@ impl NewCluster {
             joined_at: sojourn_engine::clock::wall().0,
             ..Default::default()
         };
+
         // The source may itself be a restored cluster that has not resent these yet.
         self.sent.extend(catalog.repeats);
         self.sent.retain(|sent| !super::erasures::is_for(sent, &self.erased));
+
         let has_erasures = parts.erasures.count() > 0;
         let mut has_workspace = false;
         for (workspace, _) in parts.erasures.erased_until() {
@@ -234,22 +236,19 @@ impl NewCluster {
                 mentions.add(&erasure.records, offline::erased_until(&erasure));
             }
         }
+
         if let Some(earlier) = &catalog.restored {
             stops::keep_undecided(earlier, &mut info);
         }
-        let mut stored_info = v1::RestoreInfo { suspended: true, ..info.clone() };
-        if !Feature::CarriedStops.is_available_at(catalog.level) {
-            (stored_info.lost, stored_info.place) = (Vec::new(), String::new());
-        }
+        let stored_info = info_to_store(&info, catalog.level);
         if Feature::ConsentLog.is_available_at(catalog.level) {
             let kept = catalog.restored_consent.get_or_insert_default();
             kept.at = node.joined_at;
             // Each group's first checkpoint takes one log index.
-            kept.shard_starts = self.shards.iter().map(|s| s.position + 1).collect();
+            kept.shard_starts = self.shards.iter().map(|shard| shard.position + 1).collect();
             kept.catalog_start = index + 1;
-        } else {
-            (stored_info.consent_until, stored_info.consent_gaps) = (0, Vec::new());
         }
+
         self.sent
             .retain(|sent| !repeats::has_arrived(&self.history, self.shards.len() as u16, sent));
         // The source may itself have been on hold after a restore.
@@ -261,6 +260,7 @@ impl NewCluster {
         broadcasts::restore(&mut catalog.broadcasts, &mut batches, Time(node.joined_at));
         let ends = Vec::from_iter(self.shards.iter().map(|shard| shard.position));
         sojourn_engine::catalog::event_streams::restore(&mut catalog.event_streams, &ends);
+
         let catalog = stored::Catalog {
             bootstrap: catalog.bootstrap.map(|facts| stored::Bootstrap {
                 cluster: cluster.clone(),
@@ -282,6 +282,7 @@ impl NewCluster {
             batches,
             ..catalog
         };
+
         // a cluster of one node reaches the automatic levels at once
         let feature_level = catalog.level.max(LAST_AUTOMATIC_LEVEL);
         let parts = CatalogParts { rest: catalog, ..parts };
@@ -289,6 +290,7 @@ impl NewCluster {
         self.host
             .begin_with(GroupId::CATALOG, &machine, Position { term: 0, node: NODE, index })
             .map_err(BackupError::Store)?;
+
         if has_erasures {
             // The backup's history was written before the erased customers were deleted from it.
             let shards: Vec<u16> = self.shards.iter().map(|shard| shard.shard).collect();
@@ -301,6 +303,7 @@ impl NewCluster {
                 )
                 .map_err(BackupError::Store)?;
         }
+
         self.host.close().await;
         self.signal_types.finish().map_err(BackupError::store)?;
         Ok(Restored {
@@ -318,4 +321,18 @@ impl NewCluster {
             warnings: Vec::new(),
         })
     }
+}
+
+/// The catalog's record of a restore, without the fields that its feature level cannot store.
+fn info_to_store(info: &v1::RestoreInfo, level: u32) -> v1::RestoreInfo {
+    let mut stored = v1::RestoreInfo { suspended: true, ..info.clone() };
+    if !Feature::CarriedStops.is_available_at(level) {
+        stored.lost.clear();
+        stored.place.clear();
+    }
+    if !Feature::ConsentLog.is_available_at(level) {
+        stored.consent_until = 0;
+        stored.consent_gaps.clear();
+    }
+    stored
 }

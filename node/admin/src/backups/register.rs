@@ -23,16 +23,19 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> Arc<Leftovers> {
         Read => BackupsService::read, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
         Finish => BackupsService::finish, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
     });
+
     let plan = registry.config.backup.clone();
     let server = registry.own_address.clone();
     let context = (registry.api.membership.clone(), plan, server);
     let run = |(membership, plan, server)| schedule::run(membership, plan, server);
     registry.add_job(Job::restartable("scheduled_backups", &context, run));
+
     let recorder = Recorder::new(registry.api.membership.clone(), &registry.config.backup);
     registry.add_job(Job::restartable("consent_log", &recorder, Recorder::run));
     let flushed = recorder.clone();
     registry.add_flush("the consent log", move || Box::pin(flushed.clone().flush()));
     registry.add_metrics(move |scrape| metrics::collect(&recorder, scrape));
+
     let leftovers = Arc::<Leftovers>::default();
     let context =
         (leftovers.clone(), registry.api.membership.clone(), registry.config.backup.clone());

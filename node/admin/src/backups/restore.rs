@@ -29,6 +29,7 @@ pub async fn restore(
             "{source} was written by a later version of Sojourn; restore it with that version"
         )));
     }
+
     let compare = |what: &str, hash: u128, group: &Group| match hash_text(hash) {
         found if found == group.hash => Ok(()),
         found => Err(Damaged(format!(
@@ -45,6 +46,7 @@ pub async fn restore(
             manifest.shards.len()
         )));
     }
+
     let at = manifest.at.as_microsecond();
     let position = manifest.catalog.position;
     let origin = erasures::origin_of(&catalog);
@@ -65,6 +67,7 @@ pub async fn restore(
         }
         stops::apply(&mut catalog.rest, later, &mut info);
     }
+
     let newer = erasures::read_newer(archive, &catalog).await?;
     let mut unnamed = restore_list::apply(&mut catalog.suppressions, position, &log.logs, &newer);
     let has_changes = log
@@ -80,6 +83,7 @@ pub async fn restore(
         }
     }
     let erasures = erasures::merge(&mut catalog, newer, at);
+
     Box::pin(in_folder(dir, async || {
         let mut cluster = NewCluster::open(dir, access).await?;
         for object in &manifest.catalog.state {
@@ -87,6 +91,7 @@ pub async fn restore(
             import::take_catalog_audit(&cluster.history, &pages).map_err(Damaged)?;
             cluster.signal_types.merge(import::discarded(&pages).map_err(Damaged)?);
         }
+
         let mut held = Vec::new();
         for (shard, group) in (0..).zip(&manifest.shards) {
             let machine = import::empty_shard(shard, cluster.history.clone());
@@ -111,6 +116,7 @@ pub async fn restore(
                 held.push((Arc::new(machine), mark));
             }
         }
+
         cluster.omit(&held, &erasures)?;
         restore_customers::apply(&held, &log.logs, &erasures).map_err(Damaged)?;
         for (machine, mark) in held {

@@ -20,6 +20,7 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
     let Some(place) = plan.to.clone().filter(|_| plan.every_seconds > 0) else {
         return;
     };
+
     let mut owner = OwnerLoop::every(&membership, CHECK_EVERY);
     let mut due = i64::MIN;
     loop {
@@ -29,17 +30,22 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
         };
         owner.turn_or(reset).await;
         if clock::wall().0 >= due || due > latest_due(&plan) {
-            let of = membership.clone();
+            let node = membership.clone();
             let plan = plan.clone();
             let place = place.clone();
             let server = server.clone();
             let again = AGAIN.min(Duration::from_secs(plan.every_seconds));
             // This needs its own thread, because the SDK's futures are not `Send`.
             let made = tokio::task::spawn_blocking(move || {
-                let made =
-                    of.stopping.run_until_cancelled(if_due(&of.cluster, &plan, &place, &server));
+                let made = node.stopping.run_until_cancelled(if_due(
+                    &node.cluster,
+                    &plan,
+                    &place,
+                    &server,
+                ));
                 tokio::runtime::Handle::current().block_on(made)
             });
+
             let Some(made) = made.await.unwrap_or_else(|e| Some(Err(BackupError::store(e)))) else {
                 return;
             };
@@ -67,6 +73,7 @@ async fn if_due(
     let every = i64::try_from(plan.every_seconds).unwrap_or(i64::MAX).saturating_mul(1_000_000);
     let next = |at: jiff::Timestamp| at.as_microsecond().saturating_add(every);
     let archive = Archive::open(place, true, plan.credentials, plan.key_file.as_deref())?;
+
     for id in archive.list().await?.ids().into_iter().rev() {
         let Some(due) = manifest::time_of(id).map(next).filter(|due| *due > clock::wall().0) else {
             break;
@@ -79,6 +86,7 @@ async fn if_due(
             return Ok(due);
         }
     }
+
     let client = Client::builder(server).no_token().connect().await?;
     let retention = make::Retention::Exactly(plan.keep_days);
     let made = make::make(&client, &archive, false, retention).await?;

@@ -102,6 +102,7 @@ impl Backups {
                 "there is no backup in {place}: expected the location that was passed to `backup now --to`"
             )));
         }
+
         let cluster = cluster.map(|start| self.cluster(start)).transpose()?;
         // A damaged backup may belong to any cluster. It stays a candidate, so that an older one is
         // never used silently.
@@ -119,6 +120,7 @@ impl Backups {
                 id.unwrap_or_default()
             )));
         };
+
         let cluster = manifest.as_ref().map(|m| m.cluster.as_str());
         let previous = candidates.find(|(_, m)| may_be_of(m.as_ref(), cluster));
         Ok(Selected { id: id.clone(), previous: previous.map(|(id, _)| id.clone()) })

@@ -172,6 +172,7 @@ impl BackupsService {
             };
             return api.owners.at_catalog_owner(&call, &request, here, rpc::backups::Mark).await;
         };
+
         let here = |shard| self.mark_here(shard, &request);
         api.owners
             .at_owner(
@@ -207,6 +208,7 @@ impl BackupsService {
                     .into(),
             ));
         }
+
         let until = Instant::now() + COMPARE_WITHIN;
         let hashes = shard.group.members().voters.into_iter().map(|node| {
             verify::hash_of(&self.api.membership, node, shard.number, mark.position, until)
@@ -228,6 +230,7 @@ impl BackupsService {
                 self.api.membership.node_label(other.node)
             )));
         }
+
         self.exports.hold(request, pages);
         Ok(mark)
     }
@@ -244,6 +247,7 @@ impl BackupsService {
                 format!("{} {why}", self.api.membership.node_label(request.node)),
             )
         };
+
         if request.node != self.api.membership.me && !call.forwarded {
             if !self.api.owners.others().contains(&request.node) {
                 return Err(gone("cannot be reached"));
@@ -258,6 +262,7 @@ impl BackupsService {
                     None => not_now(status.message().to_owned()),
                 });
         }
+
         let reading =
             self.exports.held(&request).ok_or_else(|| gone("no longer has this backup"))?;
         let page = tokio::task::spawn_blocking(move || reading.lock().page(request.page)).await;
@@ -277,6 +282,7 @@ impl BackupsService {
             every_node::forward(api, &call, &release, rpc::backups::Finish, Peers::Reachable, None)
                 .await;
         }
+
         let Some(made) = &request.made else {
             return Ok(v1::FinishBackupResponse {});
         };
@@ -286,6 +292,7 @@ impl BackupsService {
                 format!("expected at most {} bytes", limits::BACKUP_NAME_BYTES),
             ));
         }
+
         let here = || async {
             api.require(Feature::Backups)?;
             api.catalog

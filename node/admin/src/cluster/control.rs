@@ -31,11 +31,13 @@ pub(crate) async fn control(
             return Err(errors::invalid_field("kind", "expected pause, resume or cancel"));
         }
     };
+
     let mut note =
         format!("{done} by {}", if request.actor.is_empty() { "somebody" } else { &request.actor });
     if !request.reason.is_empty() {
         note = format!("{note}: {}", request.reason);
     }
+
     match kind {
         v1::ControlKind::Pause | v1::ControlKind::Unspecified => {
             set(membership, request, within, v1::ChangeState::Paused, (note, None)).await
@@ -71,6 +73,7 @@ async fn cancel(
         return set(membership, request, within, Cancelled, (note, None)).await;
     };
     let was = change_state(was);
+
     let mut cluster = set(membership, request, within, Paused, (note.clone(), None)).await?;
     loop {
         let found = cancel::as_it_is(membership, &cluster, until).await;
@@ -91,6 +94,7 @@ async fn cancel(
             Ok(cluster) => return Ok(cluster),
             Err(error) => error,
         };
+
         // If a node joined or left meanwhile, these findings may be stale.
         let now = membership.topology.cluster();
         let moved_on = now.position != cluster.position;
@@ -114,7 +118,7 @@ async fn set(
     state: v1::ChangeState,
     (note, found): (String, Option<cancel::AsItIs>),
 ) -> Result<Arc<ClusterState>, ChangeError> {
-    let judge = |cluster: &ClusterState| {
+    let prepare = |cluster: &ClusterState| {
         let change = match &cluster.change {
             Some(change) if change.id == request.id => change,
             Some(change) => {
@@ -136,6 +140,7 @@ async fn set(
         if cluster.changing().is_none() {
             return Err(format!("change {} has already ended", request.id));
         }
+
         let mut nodes = Vec::new();
         if state == v1::ChangeState::Cancelled {
             // Nodes that were being drained stay in service, with the replicas that they still
@@ -153,6 +158,7 @@ async fn set(
                 .map(|node| stored::NodeStateChange { node, state: v1::NodeState::Active as u32 })
                 .collect();
         }
+
         let (layout, from) = found.map_or((None, 0), |f| (Some(f.layout), f.from));
         Ok(Some(Change::ChangeProgress(stored::ChangeProgress {
             id: request.id.clone(),
@@ -163,5 +169,6 @@ async fn set(
             from,
         })))
     };
-    membership.catalog.change_cluster(&request.actor, within, judge).await
+
+    membership.catalog.change_cluster(&request.actor, within, prepare).await
 }

@@ -51,6 +51,7 @@ impl ClusterService {
         let id = auto_rebalance::change_id();
         let mut begun = false;
         let seen = status::of(membership);
+
         let changed = membership.catalog.change_cluster(&request.actor, call.left(), |cluster| {
             if let Some(change) = cluster.changing() {
                 return Err(format!(
@@ -65,6 +66,7 @@ impl ClusterService {
                     request.expected_layout
                 ));
             }
+
             let planned = changes::plan(cluster, &request.wishes, &away, &voters)?.healing(&seen);
             if planned.is_empty() {
                 return Ok(None);
@@ -77,6 +79,7 @@ impl ClusterService {
                 request.reason.clone(),
             ))))
         });
+
         let cluster = changed.await.map_err(errors::not_changed)?;
         let change = cluster.change.as_ref().filter(|c| begun && c.id == id);
         Ok(v1::ApplyResponse { change: Some(change.map(change_to).unwrap_or_default()) })
@@ -103,6 +106,7 @@ impl ClusterService {
                         return;
                     }
                 }
+
                 tokio::time::sleep(SEND_EVERY).await;
                 tokio::select! {
                     changed = tokio::time::timeout(SEND_ANYWAY, version.changed()) => match changed {
@@ -151,6 +155,7 @@ impl ClusterService {
                 format!("change {} is in progress; wait for it, or cancel it", change.id),
             ));
         }
+
         let planned = changes::plan(
             &cluster,
             &wishes,
@@ -159,6 +164,7 @@ impl ClusterService {
         )
         .map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?
         .healing(&status::of(membership));
+
         let moves = planned.plan.moves.iter().map(|m| v1::Move {
             shard: m.shard.0.into(),
             add: m.add.clone(),

@@ -72,11 +72,13 @@ pub(crate) async fn finish(
     let membership = &api.membership;
     let previous_level = api.catalog.level().get();
     check_nodes(membership)?;
+
     if previous_level < NEWEST_LEVEL {
         let cluster = api.topology.cluster();
         let marked: Vec<NodeId> = cluster.present().map(|node| node.id).collect();
         let marks = marked.iter().map(|node| mark(membership, *node, call));
         futures::future::try_join_all(marks).await?;
+
         let stored = api.catalog.change_cluster(actor, call.left(), |cluster| {
             if let Some(node) = cluster.present().find(|node| !marked.contains(&node.id)) {
                 return Err(format!(
@@ -88,6 +90,7 @@ pub(crate) async fn finish(
         });
         stored.await.map_err(errors::not_changed)?;
         tracing::info!(actor, level = NEWEST_LEVEL, "the upgrade is finished");
+
         // The level is stored either way; a slow node refuses the new features only until it has
         // caught up.
         let within = APPLIED_WITHIN.min(call.left() / 2);
@@ -104,6 +107,7 @@ async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> 
                 .await
                 .map_err(|error| error.to_string());
         }
+
         let channel = membership.transport.channel(node);
         let mut client = NodesClient::new(channel.map_err(|error| error.to_string())?);
         let request = wire::MarkFolderRequest {
@@ -117,6 +121,7 @@ async fn mark(membership: &ClusterContext, node: NodeId, call: &CallContext) -> 
             Err(_) => Err("it did not respond in time".to_owned()),
         }
     };
+
     marked.await.map_err(|why| {
         let node = membership.node_label(node);
         let text = format!(

@@ -97,6 +97,7 @@ impl EmailSetupService {
             Source::Inbox => return Err(refused(COLLECTING.to_owned())),
             Source::Saved | Source::Unspecified => {}
         }
+
         let settings = EmailSettings {
             relay: line("settings.relay", &given.relay)?,
             from: line("settings.from", &given.from)?,
@@ -112,6 +113,7 @@ impl EmailSetupService {
             let why = format!("expected at most {} bytes", limits::SECRET_BYTES);
             return Err(invalid_field("password", why));
         }
+
         let state = self.api.catalog.state();
         let password = match (settings.user.as_str(), password) {
             ("", "") => Password::Entered(String::new()),
@@ -122,6 +124,7 @@ impl EmailSetupService {
             (_, "") => return Err(invalid_field("password", NEEDS_PASSWORD)),
             (_, password) => Password::Entered(password.to_owned()),
         };
+
         let relay = relays
             .build(&settings, password)
             .map_err(|why| invalid_field("settings.relay", why))?;
@@ -152,6 +155,7 @@ impl EmailSetupService {
         let by = actor(&request.actor)?;
         let given = request.settings.clone().unwrap_or_default();
         let (settings, _) = self.validate(&given, &request.password)?;
+
         let name = PASSWORD_SECRET.to_owned();
         let password = if request.password.is_empty() {
             settings.user.is_empty().then_some(Step::Remove(name))
@@ -160,6 +164,7 @@ impl EmailSetupService {
             let sealed = keyring.seal(EVERYWHERE, &name, request.password.as_bytes());
             Some(Step::Set(SealedSecret { sealed: sealed.map_err(refused)?.into(), name }))
         };
+
         // This key signs the links in emails.
         cluster_key(&self.api, call).await?;
         let prepare = |state: &CatalogState| {
@@ -204,14 +209,15 @@ impl EmailSetupService {
             with_reason(Code::FailedPrecondition, reason, text)
         };
         let to = preview::test_recipient(&request.to).map_err(|why| invalid_field("to", why))?;
-        let relay = match &request.settings {
+        let candidate = match &request.settings {
             Some(settings) => Some(self.validate(settings, &request.password)?.1),
             None => self.api.actions.relays.real(),
         };
-        let relay = relay.filter(|relay| relay.inbox().is_none());
-        let relay =
-            relay.ok_or_else(|| not_sent("no_relay", "there is no relay; set one up first"))?;
+        let relay = candidate
+            .filter(|relay| relay.inbox().is_none())
+            .ok_or_else(|| not_sent("no_relay", "there is no relay; set one up first"))?;
         self.api.require_sending(EVERYWHERE, "the test email")?;
+
         let mut text = "Sojourn can send email through your provider.\n".to_owned();
         if let Some(url) = relay.public_url() {
             let path = sojourn_engine::actions::email::links::PREVIEW_PATH;
@@ -225,6 +231,7 @@ impl EmailSetupService {
             text: Some(text),
             ..Default::default()
         };
+
         let sending = Box::pin(preview::send_test(&relay, "", email));
         match tokio::time::timeout_at(call.until, sending).await {
             Ok(Ok(sent)) => Ok(v1::TestEmailSetupResponse { reply: sent.reply }),

@@ -50,13 +50,16 @@ pub(crate) async fn change_password(
         let text = format!("you log in through {}; change your password there", identity.provider);
         return Err(refused("no_password", text));
     }
+
     let wrong = || invalid_field("current_password", "this is not your current password");
     let old = &before.person.password_hash;
     if !login::check_password(api, call, before.email(), &request.current_password, old).await? {
         return Err(wrong());
     }
+
     let names = [before.email(), before.name()];
     let new = api.logins.passwords.hash("new_password", &request.new_password, &names).await?;
+
     let changed = commit(api, call, |state, change| {
         let mut record = Record::of_caller(state, &call.caller)?;
         if record.person.password_hash != *old {

@@ -42,6 +42,7 @@ pub(super) fn check_login(
     let ask = |reason: &str, text: &str| Err(with_reason(Code::Unauthenticated, reason, text));
     let id = record.principal.id;
     let wrong = || login::failed(service, call, "wrong_one_time_code", id, WRONG_CODE);
+
     if record.person.authenticator.is_some() {
         if proof.code.is_empty() {
             let text = "enter the code from your authenticator app, or a recovery code";
@@ -50,6 +51,7 @@ pub(super) fn check_login(
         let accepted = use_code(service, call, record, proof.code)?;
         return accepted.then(Vec::new).ok_or_else(wrong);
     }
+
     if !proof.new_key.is_empty() {
         service.require(Feature::LoginSecurity)?;
         return set_key(service, record, "authenticator_key", proof)?.ok_or_else(wrong);
@@ -77,6 +79,7 @@ fn use_code(
         service.audit.failed_login("login_throttled", id, from);
         errors::overloaded("login_throttled", wait)
     })?;
+
     let accepted = if totp::is_code(typed) {
         let step = totp::step_of(&key_of(service, record)?, typed, clock::wall().0);
         let unused = step.filter(|step| *step > record.person.last_code_step);

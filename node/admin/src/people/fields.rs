@@ -61,6 +61,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
         }
         Err(invalid_field(field, format!("expected one of {known:?}")))
     };
+
     let phone = line("settings.phone", &given.phone, PHONE_BYTES)?;
     if !phone.chars().all(|c| c.is_ascii_digit() || "+-(). /x".contains(c)) {
         return Err(invalid_field(
@@ -68,6 +69,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
             "expected a phone number, such as +31 20 123 4567",
         ));
     }
+
     let time_zone = match given.time_zone.as_str() {
         "" => String::new(),
         name => (sojourn_journey::data::reading::zone(name).ok())
@@ -79,6 +81,7 @@ pub(super) fn settings(given: &v1::PersonalSettings) -> Result<v1::PersonalSetti
                 )
             })?,
     };
+
     Ok(v1::PersonalSettings {
         name: line("settings.name", &given.name, NAME_BYTES)?,
         phone,

@@ -75,6 +75,7 @@ async fn issue(api: &ApiContext, path: &Path) {
     if !changed.await.is_ok_and(|state| codes::matcher(&code)(current(&state))) {
         return;
     }
+
     let page = codes::invitation_page(api);
     let file = path.display();
     match blocking::in_place(|| write_private(path, &code)) {

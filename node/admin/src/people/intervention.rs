@@ -33,6 +33,7 @@ pub(crate) async fn disable(
         let held = caller.permissions(&before, workspace);
         held.contains(Permission::MembersWrite)
     };
+
     let disabled = commit(service, call, |state, change| {
         let mut record = managed(state, caller, &request.workspace, &request.person)?;
         if record.principal.id == caller.principal {
@@ -45,6 +46,7 @@ pub(crate) async fn disable(
         sessions::end_all(state, change, record, None);
         Ok((person, offboarding))
     });
+
     let disabled = disabled.await?;
     let (person, mut offboarding) = disabled.result;
     removal::add_remaining(service, call, &person.email, administers, &mut offboarding).await;

@@ -97,11 +97,13 @@ impl<'a> Link<'a> {
             response.link = self.url();
             return response;
         }
+
         // Half of the time is kept for falling back to a link.
         match send(api, self.email(record), call.left() / 2).await {
             Ok(()) => response.emailed = true,
             Err(error) => response.email_error = error,
         }
+
         if !response.emailed {
             let fallback = Link::new(api, call, true);
             let replaced = commit(api, call, |state, change| {
@@ -131,6 +133,7 @@ impl<'a> Link<'a> {
             .map(|p| p.name.clone())
             .unwrap_or_else(|| "An administrator".to_owned());
         let url = self.url();
+
         let (subject, text) = if record.person.last_login_at > 0 {
             (
                 "Choose a new Sojourn password",
@@ -148,6 +151,7 @@ impl<'a> Link<'a> {
                 ),
             )
         };
+
         v1::Email {
             to: record.email().to_owned(),
             subject: subject.to_owned(),
@@ -242,6 +246,7 @@ fn invitee(
         }
         return Ok((record, false));
     }
+
     let email = fields::email(&request.email)?;
     if Record::by_email(state, &email).is_some() {
         let text = format!(
@@ -249,6 +254,7 @@ fn invitee(
         );
         return Err(refused("email_taken", text));
     }
+
     let mut record = Record::new(state, &email, "", "");
     record.person.confirmed = true;
     record.set_grant(v1::Grant {
@@ -267,10 +273,12 @@ pub(super) async fn accept(
 ) -> Result<v1::LoginResponse, Status> {
     let name = fields::line("name", &request.name, fields::NAME_BYTES)?;
     policy::require_passwords(&api.catalog.access())?;
+
     // The code is checked first, so that only invited people can make the node hash a password.
     let (invited, _) = invitee(&api.catalog.access(), request)?;
     let names = [invited.email(), invited.name(), &name];
     let hash = api.logins.passwords.hash("password", &request.password, &names).await?;
+
     let started = commit(api, call, |state, change| {
         let (mut record, is_first) = invitee(state, request)?;
         if is_first {
@@ -279,6 +287,7 @@ pub(super) async fn accept(
         }
         record.person.password_hash = hash;
         record.set_name(&name);
+
         // Whoever knew the old password must not stay logged in.
         let old = sessions::of(state, record.principal.id).into_iter();
         change.delete_credentials.extend(old.map(|session| session.id.clone()));
@@ -286,6 +295,7 @@ pub(super) async fn accept(
         let proof = Proof { code: &request.one_time_code, new_key: &request.authenticator_key };
         login::start_with_password(api, call, state, change, record, (proof, device))
     });
+
     let response = started.await?.result;
     api.logins.throttle.succeeded(invited.email(), call.caller.address);
     api.logins.reset_throttle.succeeded(invited.email(), None);

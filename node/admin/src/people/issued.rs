@@ -50,6 +50,7 @@ impl Leaver<'_> {
             ..Default::default()
         };
         let now = clock::wall().0;
+
         for token in state.credentials() {
             let Some(holder) = state.principal(token.principal) else {
                 continue;
@@ -89,6 +90,7 @@ impl Leaver<'_> {
             principal.id != id
                 && (person.invitation.is_some() || !person.workspace_invitations.is_empty())
         };
+
         for mut invited in Record::filter(state, is_invited) {
             let offers = &mut invited.person.workspace_invitations;
             let withdrawn =
@@ -115,6 +117,7 @@ impl Leaver<'_> {
                 }
                 workspaces.extend(places);
             }
+
             if workspaces.is_empty() {
                 continue;
             }

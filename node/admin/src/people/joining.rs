@@ -92,6 +92,7 @@ pub(super) async fn deliver(
         needs_acceptance: true,
         ..Default::default()
     };
+
     if !link_only && invitations::relay(api).is_some() {
         let sender = &offer.invited_by;
         let workspace = &offer.workspace;
@@ -110,6 +111,7 @@ pub(super) async fn deliver(
             Err(error) => response.email_error = error,
         }
     }
+
     if !response.emailed {
         response.link = link;
     }

@@ -51,6 +51,7 @@ fn check_grant(
     let old = record.principal.grants.iter().find(|old| old.workspace == grant.workspace);
     let involved: Vec<_> = old.into_iter().chain([grant]).cloned().collect();
     caller.may_grant(state, &involved)?;
+
     if grant.profile == EXTERNAL {
         if !record.person.password_hash.is_empty() || state.logins.providers.is_empty() {
             let why = "external is only for people who log in through a provider";
@@ -64,6 +65,7 @@ fn check_grant(
         let why = "this profile has no permissions in a workspace; grant it for the whole cluster";
         return Err(invalid_field("profile", why));
     }
+
     // Another workspace's administrator may have registered this address and kept the account for
     // themselves.
     let trusted = record.is_pending() || record.person.confirmed;
@@ -145,6 +147,7 @@ pub(crate) async fn invite(
     let name = fields::line("name", &request.name, fields::NAME_BYTES)?;
     let link = Link::new(&service.api, call, request.link_only);
     let can_ask = service.api.catalog.level().has(Feature::Offboarding);
+
     let invited = commit(&service.api, call, |state, change| {
         let by = call.caller.name(state).unwrap_or_default();
         let known = Record::by_email(state, &email);
@@ -156,6 +159,7 @@ pub(crate) async fn invite(
             );
             return Err(with_reason(Code::AlreadyExists, "already_member", text));
         }
+
         // Someone whose only link has expired could never log in to accept, so they get a new link
         // instead.
         let can_accept = record.person.last_login_at > 0
@@ -164,6 +168,7 @@ pub(crate) async fn invite(
             && !is_member(&record.principal, &grant.workspace)
             && !is_cluster_administrator(state, &call.caller)
             && record.require_managed_by(state, &call.caller).is_err();
+
         let mut offer = None;
         if can_ask && is_stranger {
             check_grant(state, &call.caller, &record, &grant)?;
@@ -174,6 +179,7 @@ pub(crate) async fn invite(
         record.save(change);
         Ok((record, offer))
     });
+
     Ok(match invited.await?.result {
         (_, Some(offer)) => {
             joining::deliver(service, call, (&email, &offer), request.link_only).await
@@ -206,6 +212,7 @@ pub(crate) async fn reset_password(
 ) -> Result<v1::InviteResponse, Status> {
     let place = fields::place(&request.workspace)?;
     let link = Link::new(&service.api, call, request.link_only);
+
     let reset = commit(&service.api, call, |state, change| {
         let mut record = member(state, &call.caller, place, &request.person)?;
         // Even an emailed reset locks the person out of all their workspaces.
@@ -220,12 +227,14 @@ pub(crate) async fn reset_password(
             );
             return Err(refused("no_password", text));
         }
+
         record.principal.grants.iter_mut().for_each(|grant| grant.permissions.clear());
         record.person.password_hash.clear();
         link.attach(state, &mut record)?;
         sessions::end_all(state, change, record.clone(), None);
         Ok(record)
     });
+
     let record = reset.await?.result;
     Ok(link.deliver(&record).await)
 }

@@ -92,8 +92,9 @@ impl Configuration {
 }
 
 fn endpoint(discovery: &Object, name: &str) -> Result<Url, String> {
-    let url = discovery.get(name).and_then(Value::as_str);
-    let url = url
+    let url = discovery
+        .get(name)
+        .and_then(Value::as_str)
         .and_then(|url| Url::parse(url).ok())
         .ok_or_else(|| format!("its configuration has no valid {name}"))?;
     if !is_private(&url) {
@@ -264,6 +265,7 @@ impl Providers {
                 .append_pair("code", code)
                 .append_pair("code_verifier", &attempt.derive("verifier"))
                 .append_pair("redirect_uri", &provider.redirect_url);
+
             if let Some(secret) = secret.filter(|_| basic) {
                 let [id, secret] = [provider.client_id.as_str(), secret].map(|text| {
                     form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>()
@@ -276,6 +278,7 @@ impl Providers {
             let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
             Ok(request.body(form.finish()))
         };
+
         let supports =
             |method| configuration.supports("token_endpoint_auth_methods_supported", method, BASIC);
         let basic = secret.is_some() && supports(BASIC);

@@ -75,6 +75,7 @@ pub(crate) async fn update(
             return Err(invalid_field(field, "expected 5 minutes to 30 days"));
         }
     }
+
     let updated = commit(service, call, |state, change| {
         let old = state.login_policy();
         let new = LoginPolicy {
@@ -87,6 +88,7 @@ pub(crate) async fn update(
         if new == old && state.logins.policy.is_some() {
             return Ok(new);
         }
+
         let caller = Record::by_id(state, call.caller.principal);
         if caller.is_some_and(|caller| !admits(&new, &caller.person)) {
             let text = if new.provider_only {
@@ -97,6 +99,7 @@ pub(crate) async fn update(
             };
             return Err(refused("locks_out", text));
         }
+
         change.logins = Some(LoginSettings { policy: Some(new), ..state.logins.clone() });
         enforce(state, change, &new);
         Ok(new)

@@ -59,6 +59,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
             )),
         }
     };
+
     let name = given.name.clone();
     if name.is_empty() || workspace(&name).is_err() {
         return Err(invalid(
@@ -77,6 +78,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
             ));
         }
     };
+
     if !given.secret_env.is_empty() && !given.secret_file.is_empty() {
         return Err(invalid("secret_file", "name an environment variable or a file, but not both"));
     }
@@ -92,6 +94,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
             &format!("expected at most {AUDIENCES_PER_PROVIDER} audiences"),
         ));
     }
+
     let audiences =
         given.trusted_audiences.iter().map(|audience| filled("trusted_audiences", audience));
     let rules = given.rules.iter().enumerate().map(|(at, rule)| -> Result<_, Status> {
@@ -108,6 +111,7 @@ fn validate(api: &ApiContext, given: &LoginProvider) -> Result<LoginProvider, St
     });
     let scopes = given.scopes.iter().map(|scope| filled("scopes", scope));
     let title = fields::line("provider.title", &given.title, NAME_BYTES)?;
+
     Ok(LoginProvider {
         title: if title.is_empty() { name.clone() } else { title },
         issuer: url("issuer", &given.issuer)?,
@@ -134,8 +138,7 @@ fn check_rules(
         if rule.workspace != EVERYWHERE {
             sojourn_node_runtime::workspaces::require_open(api, &rule.workspace)?;
         }
-        let permissions = state.profile(&rule.workspace, &rule.profile);
-        let permissions = permissions.filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
+        let permissions = state.profile(&rule.workspace, &rule.profile).filter(|p| !p.is_empty() && p.without(limit).is_empty()).ok_or_else(|| {
             let why = "expected admin, standard, developer, or another profile with at most the permissions of admin";
             invalid_field(&format!("provider.rules[{at}].profile"), why)
         })?;
@@ -195,6 +198,7 @@ pub(crate) async fn put(
     let api = &service.api;
     let provider = validate(api, &request.provider.clone().unwrap_or_default())?;
     check_rules(api, call, &provider)?;
+
     // Rules can be changed while the provider is down.
     let connection =
         |p: &LoginProvider| [&p.issuer, &p.secret_env, &p.secret_file].map(String::clone);
@@ -204,11 +208,13 @@ pub(crate) async fn put(
             refused("provider_failed", format!("the provider was not saved: {why}"))
         })?;
     }
+
     let saved = commit(api, call, |state, change| {
         if let Some(old) = named(state, &provider.name).filter(|old| old.issuer != provider.issuer)
         {
             disconnect(state, change, old)?;
         }
+
         let mut logins = state.logins.clone();
         logins.providers.retain(|other| other.name != provider.name);
         if let Some(twin) = logins.providers.iter().find(|other| other.issuer == provider.issuer) {
@@ -223,6 +229,7 @@ pub(crate) async fn put(
             );
             return Err(refused("refused", text));
         }
+
         logins.providers.push(provider.clone());
         logins.providers.sort_by(|a, b| a.name.cmp(&b.name));
         change.logins = Some(logins);

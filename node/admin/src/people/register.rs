@@ -23,6 +23,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         DisableCodes => authenticator::disable, CatalogOwner, AnyIdentity, needs LoginSecurity, limit SMALL_MESSAGE_BYTES;
         RenewRecoveryCodes => authenticator::renew_recovery_codes, CatalogOwner, AnyIdentity, needs LoginSecurity, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service.clone() => members {
         PreviewRemoval => removal::preview, Receiver, MembersWrite, limit SMALL_MESSAGE_BYTES;
         Disable => intervention::disable, CatalogOwner, MembersWrite, needs Offboarding, limit SMALL_MESSAGE_BYTES;
@@ -33,6 +34,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         ListInvitations => joining::list, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
         AnswerInvitation => joining::answer, CatalogOwner, AnyIdentity, needs Offboarding, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service.clone() => people {
         GetLoginOptions => login::options, Receiver, Public, limit SMALL_MESSAGE_BYTES;
         Login => login::login, Receiver, Public, limit SMALL_MESSAGE_BYTES;
@@ -57,10 +59,12 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         ListProviders => providers::list, Receiver, ClusterRead, limit SMALL_MESSAGE_BYTES;
         DeleteProvider => providers::delete, CatalogOwner, ClusterAccess, needs AccessControl, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service => logintests {
         Begin => providers::test_login::begin, Receiver, ClusterAccess, limit SMALL_MESSAGE_BYTES;
         Finish => providers::test_login::finish, Receiver, ClusterAccess, limit SMALL_MESSAGE_BYTES;
     });
+
     let context = (registry.api.clone(), registry.config.data.dir.clone());
     let maintain = |(api, dir)| first_administrator::maintain(api, dir);
     registry.add_job(Job::restartable("first_administrator", &context, maintain));

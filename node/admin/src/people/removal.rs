@@ -48,6 +48,7 @@ impl Removal {
             joining::withdraw(&mut record, &place);
             return Ok(Removal { record, place, deletes_account: false, was_only_invited: true });
         }
+
         let mut record = member(state, caller, &place, &request.person)?;
         if request.delete_account {
             record.require_managed_by(state, caller)?;
@@ -62,6 +63,7 @@ impl Removal {
             );
             return Err(refused("no_grant", text));
         }
+
         Ok(Removal {
             deletes_account: record.principal.grants.is_empty(),
             record,
@@ -97,6 +99,7 @@ impl Removal {
         } else {
             self.record.save(change);
         }
+
         let leaver = Leaver {
             record: &self.record,
             leaves: &|workspace: &str| self.leaves(state, caller, workspace),
@@ -179,7 +182,8 @@ fn add_definitions(
     names: &BTreeSet<String>,
     offboarding: &mut Offboarding,
 ) {
-    let (catalog, view) = (service.api.catalog.state(), service.api.catalog.newest());
+    let catalog = service.api.catalog.state();
+    let view = service.api.catalog.newest();
     for name in names {
         for journey in view.workspace(name).into_iter().flat_map(|space| space.journeys.values()) {
             if !journey.deleted
@@ -193,6 +197,7 @@ fn add_definitions(
             }
         }
     }
+
     for found in service.subscriptions.of(&catalog, email) {
         if let Subject::ExternalReport(id, guests) = found.subject
             && names.contains(&found.workspace)
@@ -224,6 +229,7 @@ pub(super) async fn add_remaining(
     let mut names = workspaces::names(service, &catalog);
     names.retain(|name| is_wanted(name));
     add_definitions(service, &call.caller, email, &names, offboarding);
+
     // A forwarded call would read only this node's shards.
     let own_call = CallContext::internal().lasting(call.left() / 2);
     let api = service.api.clone();
@@ -239,6 +245,7 @@ pub(super) async fn add_remaining(
         async move { (workspace, Box::pin(tasks.list(own_call, request)).await) }
     });
     let lists: Vec<_> = lists.buffered(CONCURRENCY).collect().await;
+
     for (workspace, listed) in lists {
         let Ok(listed) = listed else {
             offboarding.tasks_incomplete = true;
@@ -290,7 +297,8 @@ pub(crate) async fn remove(
     let ended = checked.offboarding.unwrap_or_default();
     response.unconfirmed_nodes = removed.unconfirmed;
     let offboarding = response.offboarding.get_or_insert_default();
-    (offboarding.reports, offboarding.alerts) = (ended.reports, ended.alerts);
+    offboarding.reports = ended.reports;
+    offboarding.alerts = ended.alerts;
     let leaves = |workspace: &str| removal.leaves(&before, &call.caller, workspace);
     add_remaining(service, call, removal.record.email(), leaves, offboarding).await;
     Ok(response)

@@ -52,6 +52,7 @@ pub(crate) async fn request(
             let text = "passwords cannot be reset by email here; ask an administrator";
             return Err(refused("no_email_reset", text));
         }
+
         // Neither the response nor its timing may depend on the account, so the rest happens
         // afterwards.
         if recipient(&service.api.catalog.access(), email).is_some()
@@ -68,6 +69,7 @@ pub(crate) async fn request(
         }
         Ok(v1::RequestPasswordResetResponse {})
     };
+
     let method = (rpc::logins::RequestReset, Feature::LoginSecurity);
     login::at_owner(service, call, method, &request, here).await
 }
@@ -87,6 +89,7 @@ async fn send(api: &ApiContext, call: &CallContext, email: &str) -> Result<(), S
     if !issued.result {
         return Ok(());
     }
+
     let page = codes::invitation_page(api);
     let text = format!(
         "Someone asked to reset your Sojourn password. Choose a new one within an hour:\n\n{page}#{code}\n\n\

@@ -91,8 +91,8 @@ fn key(name: &str, from: Option<IpAddr>) -> Key {
         Some(IpAddr::V6(address)) => address.octets()[..6].to_vec(),
         None => Vec::new(),
     };
-    let hash = Sha256::new().chain_update([network.len() as u8]);
-    let hash = hash.chain_update(network).chain_update(name);
+    let hash =
+        Sha256::new().chain_update([network.len() as u8]).chain_update(network).chain_update(name);
     hash.finalize().into()
 }
 

@@ -53,8 +53,8 @@ pub(super) fn decode_key(text: &str) -> Option<Vec<u8>> {
 
 fn code(key: &[u8], step: i64) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, key);
-    let tag = hmac::sign(&key, &step.to_be_bytes());
-    let tag = tag.as_ref();
+    let signature = hmac::sign(&key, &step.to_be_bytes());
+    let tag = signature.as_ref();
     let offset = usize::from(tag[tag.len() - 1] & 0x0f);
     let number = u32::from_be_bytes(std::array::from_fn(|at| tag[offset + at])) & 0x7fff_ffff;
     format!("{:0DIGITS$}", number % 10_u32.pow(DIGITS as u32))

@@ -117,6 +117,7 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
             let stored = api.catalog.state().erasures.get(&erasure.id);
             copies::erase_events(api, Vec::from_iter(stored)).await?;
         }
+
         // A record's links must be in the catalog before the record is gone.
         let absorb = |stored: &mut Erasure, state: &CatalogState| {
             records::absorb(stored, &found, state);
@@ -127,6 +128,7 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
             records::hide_addresses(stored, state)
         };
         update(api, &ids, absorb).await?;
+
         if is_done {
             return Ok(());
         }
@@ -188,16 +190,19 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     if batch.iter().any(|e| clock::is_future(e.removed_at)) {
         tokio::time::sleep(Duration::from_micros(GRACE.unsigned_abs())).await;
     }
+
     let workspace = first.workspace.as_str();
     let is_whole = first.pseudonym.is_empty();
     unquote_endpoints(api, workspace).await?;
     let doubtful = copies::erase_events(api, batch.to_vec()).await?;
+
     let links = api.catalog.state().identities.contains_key(workspace);
     let until = clock::wall().0;
     let conflicts = (links && !is_whole).then(|| stored::ForgetConflicts {
         records: batch.iter().flat_map(|e| e.records.clone()).collect(),
         until,
     });
+
     let mut positions = Vec::new();
     let mut found = 0;
     for shard in 0..api.shards.count() {
@@ -223,6 +228,7 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         // Only a pass that finds nothing shows that no merge has carried something past this one.
         return Err(merging());
     }
+
     let finish = |erasure: &mut Erasure, state: &CatalogState| {
         if Feature::ErasureMatching.is_available_at(state.cluster.level) {
             erasure.doubtful_events = doubtful.get(&erasure.id).copied().unwrap_or(0);
@@ -295,6 +301,7 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
     let api = &service;
     let mut failed: HashMap<String, Instant> = HashMap::new();
     let mut owner = OwnerLoop::every(&api.membership, TICK);
+
     loop {
         owner.turn().await;
         failed.retain(|_, at| at.elapsed() < LOCATION_RETRY);
@@ -306,6 +313,7 @@ pub(super) async fn record_in_backups(service: PrivacyService) {
                 places.entry(location.place.clone()).or_default().push(erasure.clone());
             }
         }
+
         for (place, missing) in places {
             let plan = &api.privacy.backup;
             let cluster = api.membership.cluster.as_str();

@@ -105,6 +105,7 @@ pub(super) fn verify(
                 1;
         }
     }
+
     for ((hook, is_theirs), count) in counts {
         let (total, what) = if is_theirs {
             (&mut found.remains, "with their data")
@@ -114,6 +115,7 @@ pub(super) fn verify(
         *total += count;
         found.notes.push(format!("events of hook {hook} {what}: {count}"));
     }
+
     for hashed in &erasure.addresses {
         let kept = state.suppression_feed.of_address(workspace, hashed);
         for change in kept.iter().filter(|change| change.at <= until) {
@@ -121,6 +123,7 @@ pub(super) fn verify(
             found.notes.push(format!("a suppression event of stream {}", change.stream));
         }
     }
+
     // Nodes clear their catalogues in the background, and have done so by the time of the sweep.
     for seen in types.iter().filter(|_| erasure.erased_at > 0) {
         let mut fields = seen.data.iter().chain(&seen.attributes);

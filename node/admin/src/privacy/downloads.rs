@@ -53,8 +53,8 @@ pub(super) async fn start(
     };
     // The audit trail holds no free text.
     let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte);
-    let name = Some(request.name.as_str());
-    let name = name.filter(|name| name.len() <= NAME_BYTES && name.bytes().all(is_name));
+    let name = Some(request.name.as_str())
+        .filter(|name| name.len() <= NAME_BYTES && name.bytes().all(is_name));
     let place = (rpc::downloads::Start::PATH, workspace(&request.workspace)?);
     downloads::start(api, &call.caller, place, list, name.unwrap_or_default()).await?;
     Ok(v1::StartDownloadResponse {})

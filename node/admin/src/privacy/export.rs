@@ -92,6 +92,7 @@ async fn first_page(
     if !subject.is_known(&selection)? {
         return Err(with_reason(Code::NotFound, "not_found", subject.unknown(&selection)));
     }
+
     let found = subject.inspect(call, &selection).await?;
     let mut hooks = hook_events::HookExport {
         workspace: subject.workspace.to_owned(),
@@ -104,6 +105,7 @@ async fn first_page(
     }
     let state = catalog.state();
     let (events, notes) = reading(move || Ok(hooks.run(&state))).await?;
+
     let queue = Queue { customers: List(selection.covered.clone()), position: None };
     let mut page = next_page(subject, call, queue).await?;
     let topics = lines::topics(&catalog.state(), subject.workspace, found.keys());
@@ -113,6 +115,7 @@ async fn first_page(
     listed.extend(topics);
     let after_customer = page.lines.len().min(1);
     page.lines.splice(after_customer..after_customer, listed);
+
     page.notes = selection.notes();
     page.lines.extend(selection.signals);
     page.lines.extend(events);
@@ -129,6 +132,7 @@ async fn next_page(
     let Some(id) = queue.customers.0.first() else {
         return Ok(v1::ExportCustomerResponse::default());
     };
+
     let api = subject.api;
     let space = subject.workspace;
     let keys = keys_of(subject, call, id).await?;
@@ -139,9 +143,11 @@ async fn next_page(
         Some(token) if token.links == links => (token.number, token.cursor),
         Some(_) => return Err(changed()),
     };
+
     let key = Some(identifier_to(keys.get(number).ok_or_else(page_token::invalid)?));
     let step = Step::Export(ExportRecord { key, cursor, without_suppressions: true });
     let page = peer::ask(api, call, space, step).await?.page.unwrap_or_default();
+
     number += usize::from(page.cursor.is_empty());
     queue.position = (number < keys.len()).then_some(Token { links, number, cursor: page.cursor });
     if queue.position.is_none() {

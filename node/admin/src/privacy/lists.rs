@@ -38,12 +38,14 @@ pub(super) async fn erase(
     let Some(selection) = selection else {
         return Ok(v1::EraseRowResponse { next_page_token: search_token, ..Default::default() });
     };
+
     // A second run finds the receipt of the first by this ID, and so spares a customer who has
     // signed up again.
     let key = format!("{}\0{}", subject.identifier, row.reason);
     let id = format!("row {}", request::hashed_id(&key));
     let (mut outcome, earlier, detail) = judge(&subject, &selection, &id, row.allow_unknown);
     let mut receipt = earlier.map(|erasure| erasure.id).unwrap_or_default();
+
     if outcome == RowOutcome::WouldErase && !row.dry_run {
         let one = v1::EraseCustomerRequest {
             workspace: row.workspace.clone(),
@@ -63,6 +65,7 @@ pub(super) async fn erase(
         };
         receipt = erasure.id;
     }
+
     Ok(v1::EraseRowResponse {
         outcome: outcome.into(),
         receipt,
@@ -97,11 +100,13 @@ fn judge(
         };
         return (outcome, Some(earlier), detail);
     }
+
     match subject.is_known(selection) {
         Ok(true) => return (RowOutcome::WouldErase, None, None),
         Ok(false) => {}
         Err(status) => return (RowOutcome::Ambiguous, None, Some(status.message().into())),
     }
+
     let by_address = || {
         let address = address_of(&subject.identifier)?;
         let hashes = super::records::hashes(&state, subject.workspace, &address);

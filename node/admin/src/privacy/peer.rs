@@ -67,6 +67,7 @@ pub(super) async fn ask(
             return Ok(answer);
         }
     };
+
     let here = |replica, _| at_owner(api, call, replica, workspace, &step);
     api.owners.read(call, number, &request, None, here, Ask).await
 }

@@ -59,6 +59,7 @@ pub(super) async fn clear_memory(service: PrivacyService) {
         // The catalogue's file and the other nodes may still have examples from before.
         api.shards.signal_types.forget_values(workspace, until);
     }
+
     let mut cleared = BTreeSet::new();
     loop {
         let mut current = BTreeSet::new();
@@ -71,6 +72,7 @@ pub(super) async fn clear_memory(service: PrivacyService) {
                 current.insert(stage);
             }
         }
+
         // This includes erasures that have just settled, because a node that was behind may have
         // sent the names again.
         let changed: Vec<Erasure> = cleared
@@ -113,10 +115,12 @@ pub(super) async fn purge_files(service: PrivacyService) {
         let Some((erasures, change)) = due(api) else {
             continue;
         };
+
         tracing::info!("started purging this node's files");
         let purged = purge(api, &erasures).await;
         tracing::info!("stopped purging this node's files");
         drop(turn);
+
         let purged = match purged {
             Ok(()) => report(api, &erasures, change).await,
             failed => failed,
@@ -158,6 +162,7 @@ async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> R
             tokio::time::sleep(TICK).await;
         }
     }
+
     // This node's catalog may hear of the report later, and would start the same purge again.
     let until = Instant::now() + CATCH_UP;
     let is_reported = |pending: &Erasure| erasures.iter().any(|e| e.id == pending.id);
@@ -178,6 +183,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
         .await
         .unwrap_or_else(|error| Err(error.into()));
     deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE))?;
+
     let history = api.privacy.history.clone();
     let until = Instant::now() + CATCH_UP;
     let replicas = api.shards.all();
@@ -194,18 +200,21 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     }
     let open: Vec<u16> = replicas.iter().map(|replica| replica.number).collect();
     drop(replicas);
+
     for erasure in erasures {
         forget(api, erasure);
     }
     copies::forget_fields(api, erasures);
     let saved = api.shards.signal_types.save().await;
     saved.map_err(|error| format!("the signal catalogue cannot be saved: {error}"))?;
+
     let host = &api.membership.host;
     // The catalog's group comes in addition to the shards.
     if host.stored_groups().len() > open.len() + 1 {
         return Err("it has a replica that is closed or being deleted".to_owned());
     }
     host.release_applied().await?;
+
     let identities = api.catalog.state().identities.clone();
     let mentions =
         offline::mentions(erasures.iter().filter(|e| identities.contains_key(&e.workspace)));

@@ -108,6 +108,7 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
             erasure.id
         ));
     }
+
     if erasure.doubtful_events > 0 {
         notes.push(format!(
             "The erasure kept {} of the waiting hook events that contain one of the customer's values, because they may \
@@ -115,6 +116,7 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
             erasure.doubtful_events
         ));
     }
+
     let removed = cluster.nodes.values().filter(|node| {
         state_of(node) == v1::NodeState::Removed
             && node.joined_at < erasure.at
@@ -126,6 +128,7 @@ fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -
             node_label(node.id, &node.name)
         ));
     }
+
     if erasure.settled_at == 0 && last_change(cluster).is_none() {
         notes.push(
             "The nodes will purge once the membership change in progress has ended.".to_owned(),
@@ -158,6 +161,7 @@ pub(crate) fn of(privacy: &Privacy, erasure: &Erasure, cluster: &ClusterState) -
         place: location.place.clone(),
         recorded_at: time(location.recorded_at),
     });
+
     let mut receipt = v1::Erasure {
         id: erasure.id.clone(),
         workspace: erasure.workspace.clone(),

@@ -67,6 +67,7 @@ pub(super) async fn find(
             }
             next.retain(|id| !found.contains_key(id));
         }
+
         let due = || found.iter().filter(|(_, record)| record.erased_at < at);
         let is_owned = |id: &String| found.values().any(|owner| owner.linked.contains(id));
         // A pointer that nobody owns was read during an unlink, unless nothing changes.
@@ -75,6 +76,7 @@ pub(super) async fn find(
         if !due().any(|(_, record)| record.busy) && (agrees || revisions == before) {
             return Ok(found);
         }
+
         before = revisions;
         pauses.wait().await;
         if Instant::now() + LONGEST_PAUSE >= call.until {
@@ -120,6 +122,7 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         if record.erased_at >= at {
             continue;
         }
+
         erasure.was_unlinked |= record.was_unlinked;
         extend(&mut erasure.addresses, &record.addresses);
         extend(&mut erasure.destinations, &record.destinations);
@@ -129,11 +132,13 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
             .flat_map(|address| hashes(state, &erasure.workspace, address))
             .collect();
         extend(&mut erasure.addresses, &spellings);
+
         // A merged record keeps its history, but consent is on the record that it points to.
         let customer = way(found, id).pop().unwrap_or(record);
         if Feature::LastingOptOuts.is_available_at(state.cluster.level) {
             keep_emails(erasure, id, &customer.emails);
         }
+
         let has_opted_out = customer.opted_out_at != 0 || !customer.opted_out.is_empty();
         let choice = if has_opted_out {
             Some((LEFT, customer.opted_out_at))
@@ -146,6 +151,7 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         {
             keep_latest(&mut erasure.suppressions, entry);
         }
+
         if !has_opted_out {
             continue;
         }
@@ -187,6 +193,7 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
     let readable = readable_entries(workspace, &state.suppressions, &addresses);
     let (mut lift, mut hashed): (Vec<_>, Vec<_>) = readable.into_iter().unzip();
+
     // The customer's subscriptions end. The topics that they left stay closed to every address that
     // they had.
     let records = erasure.records.iter().filter_map(|id| RecordId::parse(id));
@@ -209,6 +216,7 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
             ..Suppression::default()
         }));
     }
+
     // An earlier erasure of the same address may have left a later entry.
     let earlier =
         addresses.iter().flat_map(|address| state.suppressions.listed_as(workspace, address));

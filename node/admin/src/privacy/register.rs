@@ -23,10 +23,12 @@ pub(crate) fn register(registry: &mut Registry<'_>, leftovers: Arc<Leftovers>) -
         ListErasures => PrivacyService::list, CatalogOwner, CustomersErase, limit SMALL_MESSAGE_BYTES;
         ConfirmErasure => request::confirm, CatalogOwner, CustomersErase, needs Erasure, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service.clone() => erasurelists {
         Read => lists::read, Receiver, CustomersErase;
         Erase => lists::erase, CatalogOwner, CustomersErase, needs Erasure, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service.clone() => retention {
         Get => retention::get, CatalogOwner, CustomersErase, limit SMALL_MESSAGE_BYTES;
         Preview => retention::preview::preview, Receiver, CustomersErase, needs CustomerRetention, limit SMALL_MESSAGE_BYTES;
@@ -35,14 +37,17 @@ pub(crate) fn register(registry: &mut Registry<'_>, leftovers: Arc<Leftovers>) -
         PreviewHistory => retention::history::preview, Receiver, CustomersErase, needs HistoryRetention, limit SMALL_MESSAGE_BYTES;
         SetHistory => retention::history::set, CatalogOwner, WorkspaceWrite, needs HistoryRetention, limit SMALL_MESSAGE_BYTES;
     });
+
     rpcs!(registry, service.clone() => downloads {
         GetSettings => downloads::get_settings, CatalogOwner, WorkspaceWrite, limit SMALL_MESSAGE_BYTES;
         SetSettings => downloads::set_settings, CatalogOwner, WorkspaceWrite, needs RestrictedDownloads, limit SMALL_MESSAGE_BYTES;
         Start => downloads::start, Receiver, ExecutionsRead, limit SMALL_MESSAGE_BYTES;
         StartPaths => downloads::start_paths, Receiver, PathsRead, limit SMALL_MESSAGE_BYTES;
     });
+
     registry.add_notices(Box::new(retention::paused));
     registry.peer_services.add_service(peer::service(&service));
+
     let jobs = [
         Job::restartable("erasure_records", &service, coordinator::remove_records),
         Job::restartable("erasure_sweeps", &service, coordinator::sweep_shards),

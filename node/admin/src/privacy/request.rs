@@ -59,6 +59,7 @@ pub(crate) async fn erase(
     if api.topology.is_suspended() {
         return Err(errors::status_of(SUSPENDED));
     }
+
     cluster_key(api, call).await?;
     let draft = Erasure {
         workspace: space.to_owned(),
@@ -69,6 +70,7 @@ pub(crate) async fn erase(
         now: request.now,
         ..Erasure::default()
     };
+
     let earlier = repeated(&api.catalog.state(), &draft);
     let (started, selection) = match earlier {
         Some(earlier) => (earlier, None),
@@ -90,6 +92,7 @@ pub(crate) async fn erase(
         let text = "nothing was erased, because this ID has been used to erase another customer";
         return Err(with_reason(Code::FailedPrecondition, "id_used", text));
     }
+
     loop {
         let state = api.catalog.state();
         let mut erasure = state.erasures.get(&started.id).unwrap_or_else(|| started.clone());
@@ -127,6 +130,7 @@ async fn select(
             "expected the token that ListRecords returned for this identifier",
         )
     })?;
+
     let selection = match subject.search(&call.lasting(call.left() * 2 / 3), &mut scan).await {
         Ok(Some(selection)) => selection,
         // A large workspace or an unavailable shard must not prevent erasing a customer by their
@@ -142,6 +146,7 @@ async fn select(
             selection
         }
     };
+
     if !subject.is_known(&selection)? && !request.allow_unknown {
         return Err(unknown_customer(subject, &selection));
     }
@@ -279,6 +284,7 @@ pub(crate) async fn confirm(
     let by = actor(&request.actor)?;
     let reason = required("reason", &request.reason, REASON_BYTES)?;
     receipt::find(&api.catalog.state(), space, &request.id)?;
+
     let prepare = |state: &CatalogState| {
         let mut erasure = receipt::find(state, space, &request.id)
             .map_err(|status| status.message().to_owned())?;
@@ -291,6 +297,7 @@ pub(crate) async fn confirm(
                 );
             }
         }
+
         erasure.confirmed_at = clock::wall().0;
         erasure.confirmed = Some(v1::By { actor: by.to_owned(), reason: reason.to_owned() });
         let forgotten = erasure
@@ -304,6 +311,7 @@ pub(crate) async fn confirm(
             ..Default::default()
         })))
     };
+
     api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     let state = api.catalog.state();
     Ok(receipt::of(&api.privacy, &receipt::find(&state, space, &request.id)?, &state.cluster))

@@ -97,6 +97,7 @@ async fn change(
         call.caller.require(&access, Permission::CustomersErase, space)?;
         validate(days)?;
     }
+
     let is_confirmed = preview::confirms(api, space, setting, days, &request.confirmation);
     let prepare = |state: &CatalogState| {
         let erases_more =
@@ -115,6 +116,7 @@ async fn change(
             settings::change(state, space, setting, text)
         })
     };
+
     api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     Ok(policy(&api.catalog.state(), space, setting))
 }

@@ -123,6 +123,7 @@ impl<'a> Scan<'a> {
                 asked.push(self.ask(call, request));
             }
             let answers = try_join_all(asked).await?;
+
             for (Position { shard, .. }, found) in due.into_iter().zip(answers) {
                 self.pending
                     .extend(found.next.map(|hash| Position { shard, after: Some(Hex(hash)) }));
@@ -134,6 +135,7 @@ impl<'a> Scan<'a> {
                     }
                 }
             }
+
             self.carriers.truncate(CARRIERS);
             self.mentions.truncate(MENTIONS);
             if Instant::now() >= until {
@@ -195,7 +197,8 @@ pub(super) async fn at_owner(
     workspace: String,
     request: FindCarriers,
 ) -> Result<CarriersFound, Status> {
-    let (state, view) = (api.catalog.state(), api.catalog.newest());
+    let state = api.catalog.state();
+    let view = api.catalog.newest();
     reading(move || {
         let identifier = identifier_from(request.identifier.unwrap_or_default());
         let definitions = Definitions { workspace: &workspace, state: &state, view: &view };

@@ -3,6 +3,7 @@
 use super::copies;
 use super::scan::{CARRIERS, scan_replica};
 use sojourn_engine::audit::pseudonym_text;
+use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::convert::value::identifier_from;
 use sojourn_engine::erasure::addresses::Definitions;
@@ -30,24 +31,23 @@ pub(super) async fn here(
     let erasure = wanted.erasure.unwrap_or_default();
     let identifier = identifier_from(wanted.identifier.unwrap_or_default());
     let view = api.catalog.newest();
-    let (shards, state, node) = (api.shards.clone(), api.catalog.state(), api.membership.me);
+    let shards = api.shards.clone();
+    let state = api.catalog.state();
+    let node = api.membership.me;
     let until = Instant::now() + call.left() * 3 / 4;
     let types = shards.signal_types.types(&erasure.workspace).types;
     let mut unnamed = unnamed_separate(api, &erasure, &identifier);
     let has_unnamed = unnamed > 0;
+
     reading(move || {
         let workspace = erasure.workspace.as_str();
-        let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
-        let mut listed = readable_entries(workspace, &state.suppressions, &addresses);
-        listed.retain(|(entry, _)| entry.at <= erasure.removed_at);
-        let mut found =
-            v1::ErasureSearch { node, remains: listed.len() as u64, ..Default::default() };
-        if !listed.is_empty() {
-            found.notes.push(format!("readable entries of the suppression list: {}", listed.len()));
-        }
+        let mut found = v1::ErasureSearch { node, ..Default::default() };
+        search_suppressions(&state, &erasure, &mut found);
+
         let mut person = Person::erased_by(&erasure);
         person.add_identifier(&identifier);
         copies::verify(&state, &types, &erasure, &person, &mut found);
+
         let carried =
             Wanted::new(Definitions { workspace, state: &state, view: &view }, &identifier);
         let erased = Person::erased_by(&erasure);
@@ -78,6 +78,7 @@ pub(super) async fn here(
                     v1::RecordMatch::Key => !is_erased(RecordId::of(workspace, &identifier)),
                     _ => !is_erased(id),
                 };
+
                 // An erasure by key has not listed the people who share the customer's address.
                 let is_another = record.relation() == v1::RecordMatch::Own
                     && carrier.identity.is_some_and(|one| differs_from(&one, &erased));
@@ -95,6 +96,7 @@ pub(super) async fn here(
                     found.records.push(record);
                 }
             }
+
             let records: Vec<RecordId> = erasure
                 .records
                 .iter()
@@ -119,6 +121,18 @@ pub(super) async fn here(
         Ok(found)
     })
     .await
+}
+
+/// Counts the entries from before the erasure whose address is still readable.
+fn search_suppressions(state: &CatalogState, erasure: &Erasure, found: &mut v1::ErasureSearch) {
+    let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
+    let mut listed = readable_entries(&erasure.workspace, &state.suppressions, &addresses);
+    listed.retain(|(entry, _)| entry.at <= erasure.removed_at);
+
+    if !listed.is_empty() {
+        found.remains += listed.len() as u64;
+        found.notes.push(format!("readable entries of the suppression list: {}", listed.len()));
+    }
 }
 
 /// How many separate people with this address an erasure at feature level 9 kept. Later erasures
@@ -146,6 +160,7 @@ fn search(
         found.remains += u64::from(record.is_some() && erased.is_none());
         newer_from.insert(*id, erased.map_or(u64::MAX, |r| r.first_index.saturating_sub(1)));
     }
+
     let mut visit = |hash: u64, record: sojourn_engine::history::Record| {
         let is_theirs = records.iter().any(|id| id.hash == hash);
         if !is_theirs && Instant::now() >= until {
@@ -167,6 +182,7 @@ fn search(
             found.mentions += 1;
         }
     };
+
     let history = &shard.context.history;
     history.each_record(shard.number, |hash, record| {
         visit(hash, record);

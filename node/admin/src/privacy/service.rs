@@ -37,6 +37,7 @@ impl PrivacyService {
         let state = api.catalog.state();
         let stored = receipt::find(&state, space, &request.id)?;
         let mut erasure = receipt::of(&self.privacy, &stored, &state.cluster);
+
         let brief = CallContext { until: call.until.min(Instant::now() + STATUS_WITHIN), ..*call };
         let mut asked = Vec::new();
         for node in &mut erasure.nodes {
@@ -51,6 +52,7 @@ impl PrivacyService {
             }
         }
         join_all(asked).await;
+
         let mut searches = Vec::new();
         if request.verify.is_some() {
             let customer = identifier("verify", request.verify.clone())?;
@@ -62,6 +64,7 @@ impl PrivacyService {
                 let why = "this erasure did not cover that identifier";
                 return Err(errors::invalid_field("verify", why));
             }
+
             let wanted = SearchNode {
                 erasure: Some(stored.clone()),
                 identifier: Some(identifier_to(&customer)),

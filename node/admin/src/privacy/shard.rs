@@ -33,7 +33,8 @@ pub(super) async fn inspect(
     id: RecordId,
 ) -> Result<RecordInspection, Status> {
     let dedup_start = Time(clock::wall().0.saturating_sub(shard.context.dedup_window.0));
-    let (state, view) = (api.catalog.state(), api.catalog.newest());
+    let state = api.catalog.state();
+    let view = api.catalog.newest();
     reading(move || {
         let definitions = Definitions { workspace: &workspace, state: &state, view: &view };
         erasure::inspect::inspect(&*shard, definitions, id, dedup_start).map_err(|e| unreadable(&e))
@@ -116,7 +117,9 @@ pub(super) async fn sweep(
             Ok((keys, next.map_err(|e| unreadable(&e))?))
         });
         let (keys, next): (Vec<Identifier>, _) = scan.await?;
-        (swept.found, swept.next) = (keys.len() as u32, next);
+        swept.found = keys.len() as u32;
+        swept.next = next;
+
         let mut steps = Vec::new();
         for key in keys {
             let step = match &request.conflicts {
@@ -131,6 +134,7 @@ pub(super) async fn sweep(
         }
         futures::future::try_join_all(steps).await?;
     }
+
     swept.position = shard.context.state.lock().last_entry;
     Ok(swept)
 }

@@ -136,11 +136,13 @@ impl<'a> Subject<'a> {
                 },
             });
         }
+
         let differences = difference(&candidates);
         candidates.sort_by_cached_key(|one| (one.record.relation, name(&one.record)));
         let mut seen = BTreeSet::new();
         candidates.retain(|one| seen.insert(name(&one.record)));
         let doubt = self.doubt(&candidates, is_partial).or(differences);
+
         let erased_at = self
             .api
             .catalog
@@ -161,12 +163,14 @@ impl<'a> Subject<'a> {
                 .zip(identities.get(&name(record)))
                 .is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
         };
+
         let mut selection =
             Selection { signals: found.signals, is_partial, ..Selection::default() };
         if (doubt.is_some() || !separate.is_empty()) && self.scope != RecordScope::All {
             selection.is_shared = true;
             selection.signals.clear();
         }
+
         for Candidate { id, mut record, since, details } in candidates {
             // Repeating an erasure must not take the other person who has the address.
             // After an erasure by key, nothing remains to compare their details with.
@@ -177,6 +181,7 @@ impl<'a> Subject<'a> {
             if doubt.is_none() && apart.is_some() && self.scope != RecordScope::All {
                 selection.separate.extend(ids.remove(&name(&record)));
             }
+
             let has_it_too = record.relation() == RecordMatch::Own || is_rival(&record);
             if let (RecordMatch::Own, Some(doubt)) = (record.relation(), doubt.or(apart)) {
                 record.set_relation(RecordMatch::Possible);
@@ -191,6 +196,7 @@ impl<'a> Subject<'a> {
             selection.covered.extend(record.covered.then_some(id));
             selection.records.push(record);
         }
+
         selection.has_only_events = selection.covered.is_empty() && self.has_events().await?;
         Ok(selection)
     }
@@ -202,8 +208,9 @@ impl<'a> Subject<'a> {
     }
 
     async fn has_events(&self) -> Result<bool, Status> {
-        let (state, person, workspace) =
-            (self.api.catalog.state(), self.person(), self.workspace.to_owned());
+        let state = self.api.catalog.state();
+        let person = self.person();
+        let workspace = self.workspace.to_owned();
         reading(move || {
             let mut events = state.hook_data.events(&workspace);
             Ok(events.any(|kept| kept.concerns(&person).is_some_and(Match::is_certain)))
@@ -375,15 +382,17 @@ fn separate(
         Some((one, member))
     });
     let (certain, members): (Vec<_>, Vec<_>) = each.unzip();
+
     let reasons = certain.iter().zip(&members).filter(|(_, member)| !member.is_named).filter_map(
         |(one, member)| {
             let has_lost_one =
                 erased_holders.iter().filter(|erasure| one.since < erasure.at).any(|erasure| {
-                    match erasure.terms.is_empty() {
+                    if erasure.terms.is_empty() {
                         // The kind of key is unknown, so spare the member if the request has
                         // another record to cover.
-                        true => member.is_person() && members.iter().any(|other| other.is_named),
-                        false => differs_from(member.identity, &Person::erased_by(erasure)),
+                        member.is_person() && members.iter().any(|other| other.is_named)
+                    } else {
+                        differs_from(member.identity, &Person::erased_by(erasure))
                     }
                 });
             Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))

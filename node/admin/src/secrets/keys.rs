@@ -110,6 +110,7 @@ pub(super) async fn rekey(
     let keyring = shared(&service.api, call, Confirm::All).await?;
     let mut response =
         v1::RekeySecretsResponse { key_id: keyring.current_id(), ..Default::default() };
+
     // A node that has just become the owner may not have applied every secret yet, so this goes
     // through the log.
     let mut scopes = BTreeSet::new();
@@ -119,6 +120,7 @@ pub(super) async fn rekey(
         Ok(None)
     };
     catalog.change_unviewed(by, call.left(), collect).await.map_err(errors::not_changed)?;
+
     for scope in &scopes {
         let prepare = |state: &CatalogState| {
             let mut secrets = Vec::new();
@@ -138,6 +140,7 @@ pub(super) async fn rekey(
         };
         catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
     }
+
     response.encrypted += crate::people::reseal(&service.api, call, &keyring).await?;
     let access = catalog.access();
     let left = access.sealed_values();

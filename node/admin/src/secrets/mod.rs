@@ -42,7 +42,8 @@ fn valid_name(name: &str) -> Result<&str, Status> {
 impl SecretsService {
     fn describe(&self, scope: &str) -> Vec<v1::Secret> {
         let catalog = &self.api.catalog;
-        let (state, reader) = (catalog.state(), catalog.secrets(scope));
+        let state = catalog.state();
+        let reader = catalog.secrets(scope);
         let mut named = uses::by_secret(&state, scope);
         for secret in state.secrets.of(scope) {
             named.entry(secret.name.clone()).or_default();
@@ -95,12 +96,14 @@ impl SecretsService {
             let why = format!("endpoint {endpoint} signs its requests with this secret, and {why}");
             return Err(errors::invalid_field("value", why));
         }
+
         let keyring = keys::shared(&self.api, call, keys::Confirm::Reachable).await?;
         let sealed = keyring.seal(scope, name, value.as_bytes());
         let step = Step::Set(SealedSecret {
             name: name.to_owned(),
             sealed: sealed.map_err(refused)?.into(),
         });
+
         let prepare = |state: &CatalogState| {
             let is_new = state.secrets.get(scope, name).is_none();
             if is_new && state.secrets.of(scope).count() >= limits::SECRETS {
@@ -116,6 +119,7 @@ impl SecretsService {
             .change_unviewed(by, call.left(), prepare)
             .await
             .map_err(errors::not_changed)?;
+
         let mut all = self.describe(scope).into_iter();
         Ok(all.find(|secret| secret.name == name).unwrap_or_default())
     }
@@ -129,6 +133,7 @@ impl SecretsService {
     ) -> Result<v1::RemoveSecretResponse, Status> {
         let name = valid_name(name)?;
         let by = actor(by)?;
+
         let mut removed = false;
         let prepare = |state: &CatalogState| {
             if state.secrets.get(scope, name).is_none() {
@@ -146,6 +151,7 @@ impl SecretsService {
             removed = true;
             Ok(Some(change(scope, Step::Remove(name.to_owned()))))
         };
+
         self.api
             .catalog
             .change_unviewed(by, call.left(), prepare)

@@ -36,6 +36,7 @@ pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, V
             users.push(user);
         }
     };
+
     for endpoint in endpoints(state, scope) {
         let files = endpoint.credentials.iter().map(|one| &one.file);
         for file in files.chain([&endpoint.secret_file]) {
@@ -47,6 +48,7 @@ pub(super) fn by_secret(state: &CatalogState, scope: &str) -> BTreeMap<String, V
         let check = hook.check.unwrap_or_default();
         note("hook", &stored.name, &check.secret_file);
     }
+
     if scope == EVERYWHERE {
         if let Some(email) = state.email_settings.as_ref().filter(|e| !e.user.is_empty()) {
             note("relay", &email.relay, &format!("secret:{PASSWORD_SECRET}"));

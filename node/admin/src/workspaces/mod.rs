@@ -64,7 +64,8 @@ impl WorkspacesService {
         request: v1::GetWorkspaceRequest,
     ) -> Result<v1::GetWorkspaceResponse, Status> {
         let name = workspace(&request.workspace)?;
-        let (state, view) = (self.api.catalog.state(), self.api.catalog.newest());
+        let state = self.api.catalog.state();
+        let view = self.api.catalog.newest();
         if !has_access(&call, &state, name) {
             return Err(access::no_workspace(name));
         }
@@ -91,12 +92,14 @@ impl WorkspacesService {
             return Err(errors::invalid_field("workspace", "a name is required"));
         }
         let name = workspace(&request.workspace)?;
+
         let mut new = with_defaults(name);
         new.sandbox = request.settings.as_ref().and_then(|s| s.sandbox) == Some(true);
         if new.sandbox {
             self.api.require(Feature::Sandboxes)?;
         }
         settings::apply(&mut new, request.settings.as_ref())?;
+
         let create = |state: &CatalogState| {
             if let Some(deleted) = state.workspaces.get(name).filter(|w| is_closed(w)) {
                 return Err(closed(deleted));
@@ -175,11 +178,13 @@ impl WorkspacesService {
             let text = "workspace default cannot be deleted, because requests that name no workspace use it";
             return Err(with_reason(Code::FailedPrecondition, "refused", text));
         }
+
         let delete = |state: &CatalogState| {
             // Deleting a mistyped name would reserve it forever.
             if !workspaces::exists(&self.api, state, name) {
                 return Err(access::no_workspace(name));
             }
+
             let mut record = workspaces::find(&self.api, state, name)?;
             let now = clock::wall();
             if !is_closed(&record) {
@@ -257,6 +262,7 @@ impl WorkspacesService {
                 })
             }))
         });
+
         let position = changed.await.map_err(errors::not_changed)?;
         let record = result?;
         let until = call.until.min(Instant::now() + PROPAGATION);

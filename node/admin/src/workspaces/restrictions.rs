@@ -35,6 +35,7 @@ impl WorkspacesService {
             if !workspaces::exists(&self.api, state, name) {
                 return Err(access::no_workspace(name));
             }
+
             let mut record = self.open(state, name)?;
             if let Some(change) = &request.senders {
                 apply(&mut record.allowed_senders, change, sender_entry)
@@ -47,6 +48,7 @@ impl WorkspacesService {
             }
             Ok(record)
         };
+
         let record = if request.dry_run {
             restrict(&self.api.catalog.state())?
         } else {
@@ -87,6 +89,7 @@ fn apply(
                 };
                 entry.map_err(|why| format!("{:?} is not valid: {why}", short(text)))
             };
+
             let entries = &mut list.get_or_insert_default().entries;
             for text in &change.remove {
                 let entry = read(text)?;
@@ -101,6 +104,7 @@ fn apply(
             for text in &change.add {
                 entries.push(read(text)?);
             }
+
             entries.sort();
             entries.dedup();
             if entries.len() > ENTRIES {
@@ -113,11 +117,10 @@ fn apply(
 
 fn blocked_senders(api: &ApiContext, record: &Workspace) -> Vec<String> {
     let senders = Senders::of(record);
-    let relay = api.actions.relay_for(&record.name);
-    let relay = relay.as_deref();
+    let configured = api.actions.relay_for(&record.name);
+    let relay = configured.as_deref();
     let library = api.actions.templates(&record.name);
-    let default = relay.filter(|_| senders.default_problem(relay).is_some());
-    let default = default.map(|relay| {
+    let default = relay.filter(|_| senders.default_problem(relay).is_some()).map(|relay| {
         let from = &relay.from().email;
         format!(
             "the default sender {from} is not allowed, so emails without their own `From` will fail"

@@ -119,6 +119,7 @@ fn company(details: &v1::Company) -> Result<v1::Company, Status> {
         let expected = format!("expected at most {} lines", limits::ADDRESS_LINES);
         return Err(invalid_field("settings.company.address", expected));
     }
+
     let company = v1::Company {
         name: line("settings.company.name", &details.name)?,
         address: lines.join("\n"),
@@ -126,6 +127,7 @@ fn company(details: &v1::Company) -> Result<v1::Company, Status> {
         phone: line("settings.company.phone", &details.phone)?,
         website: line("settings.company.website", &details.website)?,
     };
+
     let is_address = |(user, domain): (&str, &str)| !user.is_empty() && !domain.is_empty();
     if !company.email.is_empty() && !company.email.split_once('@').is_some_and(is_address) {
         let expected = "expected an email address, such as hello@example.com";

@@ -36,9 +36,10 @@ pub async fn read(
 ) -> Result<Found, BackupError> {
     let mut wanted = files::list(archive, files::CONSENT).await?;
     wanted.retain(|file| file.origin == origin && !file.precedes(backup.at));
-    let reads = futures::stream::iter(&wanted)
-        .map(async |file| (file, archive.read_message::<ConsentFile>(&file.name).await));
-    let mut reads = reads.buffered(READS_AT_ONCE);
+    let mut reads = futures::stream::iter(&wanted)
+        .map(async |file| (file, archive.read_message::<ConsentFile>(&file.name).await))
+        .buffered(READS_AT_ONCE);
+
     let mut by_cluster: BTreeMap<&str, Vec<ConsentSpan>> = BTreeMap::new();
     let mut damaged = Vec::new();
     while let Some((file, content)) = reads.next().await {
@@ -47,6 +48,7 @@ pub async fn read(
             None => damaged.push(&file.name),
         }
     }
+
     let mut own = by_cluster.remove(backup.cluster.as_str()).unwrap_or_default();
     own.sort_by_key(|span| (span.shard, span.after));
     let backup_at = backup.at.as_microsecond();
@@ -58,6 +60,7 @@ pub async fn read(
         until = until.min(current_at.max(backup_at));
         incomplete.extend((!is_whole).then_some(group));
     }
+
     let mut gaps = Vec::new();
     match damaged[..] {
         [] => {}
@@ -76,6 +79,7 @@ pub async fn read(
             gaps.push(format!("the consent log is incomplete for {shards}"));
         }
     }
+
     let related = by_cluster.into_values().collect();
     let logs = Logs { backup_at, own, related };
     Ok(Found { logs, until, gaps })

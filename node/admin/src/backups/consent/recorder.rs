@@ -103,7 +103,8 @@ impl Recorder {
             let mut progress = target.progress.lock();
             if is_scheduled && !progress.is_required && known.contains(place) {
                 // Until now, the location had no backup to write beside.
-                (progress.is_required, progress.failure) = (true, None);
+                progress.is_required = true;
+                progress.failure = None;
             }
         }
         targets.values().cloned().collect()
@@ -153,6 +154,7 @@ impl Recorder {
     ) {
         let place = target.place.as_str();
         target.progress.lock().writing_since = Some(Instant::now());
+
         let written = async {
             let writer = match slot.take().filter(|writer| !writer.is_lost) {
                 Some(writer) => writer,
@@ -164,11 +166,13 @@ impl Recorder {
             Ok::<_, BackupError>(writer.positions())
         };
         let written = written.await;
+
         let mut progress = target.progress.lock();
         progress.writing_since = None;
         match written {
             Ok(positions) => {
-                (progress.written, progress.failure) = (positions, None);
+                progress.written = positions;
+                progress.failure = None;
                 progress.reached_at = Some(Instant::now());
             }
             Err(error) => {

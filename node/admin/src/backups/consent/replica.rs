@@ -79,6 +79,7 @@ impl Replica {
         if self.journal_end() <= after {
             return Ok(span);
         }
+
         match self {
             Replica::Catalog(catalog) => {
                 let catalog = catalog.clone();

@@ -83,6 +83,7 @@ pub(crate) async fn read(
             doubts.insert(format!("of cluster {}, which may have been a rehearsal", file.cluster));
         }
     }
+
     if found.is_empty() {
         doubts.insert("since the backup, because its location has no record of them".to_owned());
     }
@@ -91,6 +92,7 @@ pub(crate) async fn read(
             "the pauses, broadcasts, revocations, restrictions and changes of definitions {which}"
         )
     }));
+
     let newest = found.into_iter().max_by_key(|stops| stops.index);
     Ok(newest.filter(|stops| stops.index > backup.catalog.position))
 }

@@ -60,6 +60,7 @@ impl Writer {
             (state.erasures.origin.clone(), state.restored_consent.clone())
         };
         let origin = if origin.is_empty() { node.cluster.clone() } else { origin };
+
         let owned = place.to_owned();
         let plan = plan.clone();
         let mut archive = tokio::task::spawn_blocking(move || {
@@ -69,6 +70,7 @@ impl Writer {
         .map_err(BackupError::store)??;
         let key_as_of = node.catalog.state().cluster.last_backup.clone();
         archive.adopt_key(is_scheduled).await?;
+
         let found = match restored.filter(|_| is_scheduled) {
             Some(restored) => archive.list().await?.ids().pop().map(|id| {
                 let shards = (0..).map(Some).zip(restored.shard_starts.iter().copied());
@@ -81,6 +83,7 @@ impl Writer {
         };
         let no_backup = || BackupError::Store(format!("{place} has no backup of this cluster"));
         let (backup, base) = found.ok_or_else(no_backup)?;
+
         Ok(Writer {
             archive,
             is_scheduled,
@@ -137,12 +140,14 @@ impl Writer {
         let last_backup = node.catalog.state().cluster.last_backup.clone();
         if last_backup != self.key_as_of {
             self.archive.adopt_key(self.is_scheduled).await?;
-            (self.key_as_of, self.has_unsaved_changes) = (last_backup, true);
+            self.key_as_of = last_backup;
+            self.has_unsaved_changes = true;
             self.stops = stops::Written::default();
         }
         if self.has_unsaved_changes {
             self.save(node).await?;
         }
+
         let read = self.positions();
         let mut stored = None;
         let mut outcome = Ok(());
@@ -161,6 +166,7 @@ impl Writer {
                     position.max(stored).unwrap_or(0).min(start)
                 }
             };
+
             match replica.changes(after).await {
                 Ok(span) => self.append(span),
                 // One unreadable shard must not hold up the others.
@@ -170,6 +176,7 @@ impl Writer {
                 self.save(node).await?;
             }
         }
+
         if self.has_unsaved_changes || is_last || self.saved_at.elapsed() >= HEARTBEAT {
             self.save(node).await?;
         }
@@ -208,7 +215,8 @@ impl Writer {
         }
         self.archive.write_message(&self.name, &self.file).await?;
         self.anchor.clone_from(&self.name);
-        (self.has_unsaved_changes, self.saved_at) = (false, Instant::now());
+        self.has_unsaved_changes = false;
+        self.saved_at = Instant::now();
         if self.change_bytes >= FILE_BYTES {
             let empty = |(shard, position)| ConsentSpan {
                 shard,

@@ -219,8 +219,11 @@ impl<'a> Selection<'a> {
 
     /// One line for each directory or replica that was skipped, and for each truncated log.
     pub(super) fn into_warnings(self) -> Vec<String> {
-        let skipped = self.unreadable.into_iter().chain(self.skipped);
-        let skipped = skipped.map(|why| format!("skipped damaged data: {why}"));
+        let skipped = self
+            .unreadable
+            .into_iter()
+            .chain(self.skipped)
+            .map(|why| format!("skipped damaged data: {why}"));
 
         let truncated = self.survivors.iter().filter(|one| one.was_truncated).map(|one| {
             format!(

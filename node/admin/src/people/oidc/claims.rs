@@ -280,6 +280,7 @@ mod tests {
                 ("https://a.example/email", json!({ "https://a.example/email": KIM }), json!({ "https://a.example/email_verified": verdict })),
                 ("user.mails", json!({ "user": { "mails": [KIM] }, "email": KIM, "email_verified": verdict }), json!({})),
             ];
+
             for (claim, token, info) in cases {
                 let provider =
                     LoginProvider { email_claim: claim.to_owned(), ..Default::default() };

@@ -46,6 +46,7 @@ pub(in crate::people) async fn finish_login(
         let text = "this login was not started in this browser; start again";
         return Err(login::failed(api, call, "wrong_state", 0, text));
     }
+
     let provider_failed = || {
         let text = format!(
             "{} did not confirm the login; try again, or ask an administrator to check the server's log",
@@ -60,12 +61,14 @@ pub(in crate::people) async fn finish_login(
     for why in warnings(&provider, &claims) {
         tracing::warn!(provider = provider.name, why, "a login lacks claims");
     }
+
     let no_access = |person| {
         let text = explain_no_access(&provider, &claims);
         login::failed(api, call, "no_access", person, text)
     };
     // If missing user info may be why the login fails, the account is left as it was.
     let is_inconclusive = claims.user_info_error.is_some() && claims.overage(&provider).is_none();
+
     let started = commit(api, call, |state, change| {
         let provider = named(state, &provider.name)
             .filter(|now| now.issuer == provider.issuer)
@@ -76,6 +79,7 @@ pub(in crate::people) async fn finish_login(
             }
             identified => identified?,
         };
+
         apply_rules(state, provider, &claims, &mut record);
         let id = record.principal.id;
         if !record.principal.grants.is_empty() {
@@ -154,6 +158,7 @@ pub(super) fn identify(
     let known = Record::find(state, |_, person| person.identity.as_ref().is_some_and(is_same));
     let email = address(provider, claims).ok();
     let holder = email.as_ref().and_then(|email| Record::by_email(state, email));
+
     let mut record = match (known, &email) {
         (Some(known), _) if !invitation.is_empty() => {
             let text = format!(
@@ -182,6 +187,7 @@ pub(super) fn identify(
             return Err(refused("no_email", text));
         }
     };
+
     // If someone else has the new address, the person keeps their old one.
     if let Some(email) =
         email.filter(|_| holder.is_none_or(|h| h.principal.id == record.principal.id))

@@ -81,6 +81,7 @@ fn evaluate(state: &AccessState, provider: &LoginProvider, claims: &Claims) -> v
                     the provider put `email_verified` in the token";
         test.warnings.push(text.to_owned());
     }
+
     let admitted = log_in::identify(state, provider, claims, "").and_then(|mut record| {
         log_in::apply_rules(state, provider, claims, &mut record);
         test.has_account = state.principal(record.principal.id).is_some();
@@ -95,6 +96,7 @@ fn evaluate(state: &AccessState, provider: &LoginProvider, claims: &Claims) -> v
     if let Err(refusal) = admitted {
         refusal.message().clone_into(&mut test.refusal);
     }
+
     let rules = provider.rules.iter().map(|rule| explain(state, claims, &test.grants, rule));
     test.rules = rules.collect();
     test

@@ -24,6 +24,7 @@ impl HookExport {
         let mut left_out = Vec::new();
         let mut room = EXPORTED_BYTES;
         let mut shortened = 0;
+
         for kept in state.hook_data.events(&self.workspace) {
             let Some(how) = kept.concerns(&self.person) else {
                 continue;
@@ -48,6 +49,7 @@ impl HookExport {
                 None => left_out.push(kept.hook),
             }
         }
+
         let notes = left_out.chunk_by(|a, b| a == b).map(|events| {
             let hook = events[0];
             let count = events.len();

@@ -70,6 +70,7 @@ pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audienc
     let groups = customer.assignments.iter().map(|((journey, split), one)| {
         json!({ "journey": journey, "split": split, "group": one.group, "at": time(one.at) })
     });
+
     let line = json!({
         "kind": "customer",
         "workspace": workspace,
@@ -223,6 +224,7 @@ pub(super) fn decision(decision: &Decision) -> Vec<String> {
         }
         _ => {}
     }
+
     for part in &decision.parts {
         let id = decision.execution_id(part).to_string();
         lines.extend(part.events.iter().filter_map(|one| event(&id, one)));
@@ -274,6 +276,7 @@ fn event(execution: &str, event: &Event) -> Option<String> {
         }
         _ => return None,
     };
+
     line["execution"] = execution.into();
     line["number"] = event.number.into();
     line["at"] = time(event.at).into();

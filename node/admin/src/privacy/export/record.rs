@@ -114,6 +114,7 @@ impl Page<'_> {
         let record = self.record;
         let workspace = record.workspace.as_str();
         let key = &record.customer.key;
+
         Ok(Some(match cursor {
             Cursor::Start => {
                 if record.pointer().is_none() {
@@ -129,6 +130,7 @@ impl Page<'_> {
                 }
                 Cursor::Active(0)
             }
+
             Cursor::Active(at) => match record.executions.get(at) {
                 Some(execution) => {
                     self.push(lines::execution(workspace, execution));
@@ -136,6 +138,7 @@ impl Page<'_> {
                 }
                 None => Cursor::Ended(0, 0),
             },
+
             Cursor::Ended(slot, run) => {
                 let first = (hash, slot, run);
                 let last = (hash, u64::MAX, u32::MAX);
@@ -150,6 +153,7 @@ impl Page<'_> {
                     None => Cursor::History(0, 0),
                 }
             }
+
             Cursor::History(index, sub) => {
                 let mut next = None;
                 read::records_while(shard, hash, index.max(record.first_index), |entry| {

@@ -63,6 +63,7 @@ pub(super) async fn start(
         if Period::of(state, workspace, CUSTOMERS) != Some(period) {
             return Err("the retention period has been changed".to_owned());
         }
+
         // Opt-outs must be on the list before their records are gone, or a new signal could cause a
         // message.
         let mut suppress = Vec::new();
@@ -71,6 +72,7 @@ pub(super) async fn start(
         }
         suppress
             .retain(|entry| entry.reason() == SuppressionReason::Unsubscribed || is_lasting(entry));
+
         let mut erasure = Erasure {
             workspace: workspace.to_owned(),
             pseudonym: PSEUDONYM.to_owned(),
@@ -90,6 +92,7 @@ pub(super) async fn start(
             ..Default::default()
         })))
     };
+
     api.catalog
         .change_unviewed(ACTOR, limits::DEADLINE, prepare)
         .await
@@ -129,6 +132,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
         late_before: before,
         ..Default::default()
     };
+
     // The period may have been lengthened or removed while a shard was unavailable.
     let period = Period::of(&api.catalog.state(), workspace, CUSTOMERS);
     let applies = period.is_some_and(|period| before <= cutoff(period.days, clock::wall().0));
@@ -142,6 +146,7 @@ async fn erase(api: &PrivacyService, batch: &Erasure, candidate: &Erasure) -> Re
             return if was_busy { Err(merging()) } else { Ok(false) };
         }
     }
+
     for id in pointers {
         let found = records::inspect(api, &CallContext::internal(), workspace, id.clone()).await?;
         let as_inspected = EraseRecord { revision: Some(found.revision), ..step(id) };

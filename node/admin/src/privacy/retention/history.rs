@@ -55,5 +55,6 @@ pub(super) fn describe(
         .iter()
         .filter_map(|saved| saved.audience.retention_warning(Span(period)));
     response.warnings = longer.into_iter().chain(warnings).collect();
-    (response.inactive_before, response.recorded_before) = (0, clock::wall().0 - period);
+    response.inactive_before = 0;
+    response.recorded_before = clock::wall().0 - period;
 }

@@ -93,6 +93,7 @@ pub(super) async fn dry_run(
     let space = workspace(&request.workspace)?;
     let days = request.days;
     validate(days)?;
+
     let belongs =
         |token: &Progress| token.seal == seal(api, space, setting, days, token.started_at);
     let mut progress = page_token::read_if(&request.page_token, belongs)?.unwrap_or_else(|| {
@@ -109,6 +110,7 @@ pub(super) async fn dry_run(
         inactive_before: cutoff(days, progress.started_at.0.cast_signed()),
         ..Default::default()
     };
+
     let until = Instant::now() + call.left() / 2;
     while progress.shard < api.shards.count() {
         let part = FindInactive {
@@ -122,6 +124,7 @@ pub(super) async fn dry_run(
         if setting != CUSTOMERS {
             history::describe(api, space, days, found.history_period, &mut response);
         }
+
         let named = usize::try_from(progress.counts.0.inactive).unwrap_or(usize::MAX);
         let room = EXAMPLES.saturating_sub(named);
         response.examples.extend(found.examples.into_iter().take(room));
@@ -132,6 +135,7 @@ pub(super) async fn dry_run(
             break;
         }
     }
+
     response.counts = Some(progress.counts.0);
     if progress.shard < api.shards.count() {
         response.next_page_token = progress.encode();

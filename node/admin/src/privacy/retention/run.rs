@@ -104,7 +104,8 @@ pub(in crate::privacy) async fn run(service: PrivacyService) {
 }
 
 fn due(api: &PrivacyService) -> Vec<(String, Period, Run)> {
-    let (state, now) = (api.catalog.state(), clock::wall().0);
+    let state = api.catalog.state();
+    let now = clock::wall().0;
     let each = state.privacy_settings.all().filter(|saved| saved.journey == CUSTOMERS).filter_map(
         |saved| {
             let name = saved.workspace.as_str();
@@ -133,6 +134,7 @@ impl Pass<'_> {
     async fn complete(mut self) -> Result<(), Status> {
         let api = self.api;
         let workspace = self.workspace;
+
         for shard in 0..api.shards.count() {
             let mut request = FindInactive {
                 history_days: 0,
@@ -154,6 +156,7 @@ impl Pass<'_> {
             }
         }
         self.erase_batch().await?;
+
         let text = serde_json::to_string(&self.run).ok();
         let prepare =
             |state: &CatalogState| Ok(settings::change(state, workspace, LATEST_RUN, text));
@@ -184,6 +187,7 @@ impl Pass<'_> {
             self.run.postponed += records.len() as u64;
             return Ok(());
         }
+
         let api = self.api;
         let workspace = self.workspace;
         let mut each = Vec::new();
@@ -191,6 +195,7 @@ impl Pass<'_> {
             each.push(batch::candidate(api, workspace, id, self.run.inactive_before));
         }
         let each = futures::stream::iter(each).buffered(CONCURRENCY);
+
         for inspected in each.collect::<Vec<_>>().await {
             match inspected {
                 Ok(candidate) => self.candidates.extend(candidate),

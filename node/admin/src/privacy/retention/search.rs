@@ -58,7 +58,8 @@ pub(in crate::privacy) async fn at_owner(
     workspace: String,
     request: FindInactive,
 ) -> Result<InactiveFound, Status> {
-    let (state, view) = (api.catalog.state(), api.catalog.newest());
+    let state = api.catalog.state();
+    let view = api.catalog.newest();
     reading(move || {
         let mut found = InactiveFound::default();
         let mut counts = RetentionCounts::default();
@@ -69,6 +70,7 @@ pub(in crate::privacy) async fn at_owner(
                 expiry::period(&shard.context, &workspace, request.history_days).0;
             Time(clock::wall().0 - found.history_period)
         });
+
         let visit = |hash, record: &CustomerState| -> Result<_, ReadError> {
             if let Some(cutoff) = cutoff {
                 if let Some(plan) = expiry::plan(&shard.context, hash, record, cutoff, &[])? {
@@ -79,6 +81,7 @@ pub(in crate::privacy) async fn at_owner(
                 }
                 return Ok(ControlFlow::Continue(()));
             }
+
             let active_at = record.last_activity().0;
             if record.pointer().is_some() {
                 return Ok(ControlFlow::Continue(()));
@@ -87,6 +90,7 @@ pub(in crate::privacy) async fn at_owner(
                 counts.active += 1;
                 return Ok(ControlFlow::Continue(()));
             }
+
             match exemption(record, &view) {
                 Some(Exemption::InJourney) => counts.in_journey += 1,
                 Some(Exemption::Awaiting) => counts.awaiting += 1,
@@ -105,6 +109,7 @@ pub(in crate::privacy) async fn at_owner(
                 _ => ControlFlow::Continue(()),
             })
         };
+
         let next = read_links::each_record(&*shard, &workspace, request.after, is_late, visit);
         found.next = next.map_err(|error| unreadable(&error))?;
         found.counts = Some(counts);
