@@ -15,6 +15,7 @@ from urllib.parse import quote, unquote, urlsplit
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 SUMMARY = DOCS / "SUMMARY.md"
+MOVED = DOCS / "moved.md"
 
 IMAGES = {".png", ".jpg", ".svg", ".gif", ".webp"}
 LANGUAGES = {".yml": "yaml", ".md": "markdown", ".py": "python", ".rs": "rust", ".ts": "typescript", ".proto": "text"}
@@ -23,8 +24,7 @@ MAX_SHOWN_BYTES = 200_000
 MAX_DIRECTORY_FILES = 200
 
 ENTRY = re.compile(r"(?P<prefix> *(?:- )?)\[(?P<title>.+)\]\((?P<target>.+)\)")
-# The whole text of a file that keeps a path working, because the program prints it.
-POINTER = re.compile(r"See \[.+\]\((?P<target>.+)\)\.\n")
+MOVED_ROW = re.compile(r"^\| `docs/(?P<old>.+)\.md` \| \[.+\]\((?P<new>.+)\.md\) \|$", re.MULTILINE)
 # Code is matched too, so that a link inside it is left alone.
 CODE_OR_LINK = re.compile(
     r"^ *(?P<fence>`{3,}).*?^ *(?P=fence)$|(?P<ticks>`+).+?(?P=ticks)|\]\((?P<target>[^()\s]+)\)", re.MULTILINE | re.DOTALL
@@ -67,10 +67,9 @@ def title(page: Path) -> str:
     return page.read_text("utf-8").partition("\n")[0].removeprefix("# ")
 
 
-def destination(path: Path) -> Path:
-    """The page that a pointer leads to. Any other path is returned unchanged."""
-    pointer = path.parent == DOCS and path.suffix == ".md" and path.exists() and POINTER.fullmatch(path.read_text("utf-8"))
-    return DOCS / pointer["target"] if pointer else path
+def read_redirects() -> dict[str, str]:
+    """The old and new addresses in the table of moved pages."""
+    return {f"/{row['old']}.html": f"{row['new']}.html" for row in MOVED_ROW.finditer(MOVED.read_text("utf-8"))}
 
 
 class Book:
@@ -78,7 +77,7 @@ class Book:
         self.directory = directory
         self.problems: list[str] = []
         self.unsearched: list[str] = []
-        self.redirects: dict[str, str] = {}
+        self.redirects = read_redirects()
         # The manual's pages and directories of pages, with their places in the site.
         self.pages: dict[Path, str] = {}
         # The other files and directories that they link to.
@@ -87,10 +86,7 @@ class Book:
     def write(self, generated: dict[Path, Generated]) -> None:
         sidebar = [entry for line in SUMMARY.read_text("utf-8").splitlines() for entry in self.read_entry(line, generated)]
         for path in sorted(set(DOCS.rglob("*.md")) - set(self.pages) - {SUMMARY}):
-            if target := self.pages.get(destination(path)):
-                self.redirects[f"/{path.stem}.html"] = target.removesuffix(".md") + ".html"
-            else:
-                self.problems.append(f"{name(destination(path))}: missing from the sidebar; add it to {name(SUMMARY)}")
+            self.problems.append(f"{name(path)}: missing from the sidebar; add it to {name(SUMMARY)}")
         self.pages[SUMMARY] = "contents.md"
         for path, page in self.pages.items():
             if path.is_file():
@@ -140,7 +136,7 @@ class Book:
         return [f"{prefix}[{entry['title']}]({self.pages[path]})", *(f"  {prefix}[{text}]({page})" for text, page in children)]
 
     def resolve(self, page: Path, target: str) -> Path | None:
-        path = destination(Path(os.path.normpath(page.parent / unquote(target))))
+        path = Path(os.path.normpath(page.parent / unquote(target)))
         if path.exists() and ROOT in path.parents:
             return path
         self.problems.append(f"{name(page)}: broken link: {target}")

@@ -10,10 +10,11 @@ from pathlib import Path
 from pages import ROOT
 
 MANUAL = {
-    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](admin/access.md)\n"
+    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](admin/access.md)\n- [Moved](moved.md)\n"
     "- [API](reference/api-reference.md)\n- [API guide](reference/api.md)\n- [Workspaces](admin/workspaces.md)\n",
-    "docs/README.md": "# Overview\n\n[Example](../examples/a.yaml), [access](access.md#permissions), `[code](gone.md)`, --flag\n",
-    "docs/access.md": "See [Access](admin/access.md).\n",
+    "docs/README.md": "# Overview\n\n[Example](../examples/a.yaml), [access](admin/access.md#permissions), "
+    "`[code](gone.md)`, --flag\n",
+    "docs/moved.md": "# Moved\n\n| Old | New |\n| --- | --- |\n| `docs/access.md` | [Access](admin/access.md) |\n",
     "docs/admin/access.md": "# Access\n\n## Permissions\n\n## Who made a change\n",
     "docs/reference/api.md": "# API guide\n\n## Paging\n",
     "docs/admin/workspaces.md": "# Workspaces\n",

@@ -28,6 +28,8 @@ install -D -m 644 LICENSE "$root/usr/share/doc/sojourn/copyright"
 find docs -name '*.md' | while read -r page; do
     install -D -m 644 "$page" "$root/usr/share/doc/sojourn/${page#docs/}"
 done
+# sojourn.toml names this path. Editing that file would make dpkg ask about it during an upgrade.
+ln -s reference/configuration.md "$root/usr/share/doc/sojourn/configuration.md"
 install -D -m 644 packaging/prometheus/rules.yml "$root/usr/share/sojourn/prometheus-rules.yml"
 for target in bash:bash-completion/completions/sojourn zsh:zsh/vendor-completions/_sojourn \
     fish:fish/vendor_completions.d/sojourn.fish; do
