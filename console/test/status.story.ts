@@ -118,7 +118,7 @@ test("a failing email provider needs attention until it accepts mail again", { t
 });
 
 test("an unfinished upgrade is shown, and finished from the Cluster page", async () => {
-  const { api, user } = await serve({ archive: join(home, "../chaos-tests/fixtures/57cc7a0/data.tar.gz") });
+  const { api, user } = await serve({ archive: join(home, "../chaos-tests/fixtures/0.1.0+7/data.tar.gz") });
   await user.click(user.link("The upgrade is not finished"));
   await user.sees(/^feature level 7/);
   expect(await user.barriers()).toEqual([]);

@@ -12,11 +12,11 @@ use sojourn_node::cli::CommandLine;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The commit or version of each release, and the number of RPCs that it serves.
+/// The version of each release, and the number of RPCs that it serves.
 const RELEASES: [(&str, usize); 5] =
-    [("b8c0607", 35), ("57cc7a0", 83), ("586e3ea5", 198), ("0.3.0", 279), ("0.4.0", 300)];
+    [("0.1.0", 35), ("0.1.0+7", 83), ("0.2.0", 198), ("0.3.0", 279), ("0.4.0", 300)];
 
-#[path = "released/586e3ea5/node.rs"]
+#[path = "released/0.2.0/node.rs"]
 mod node_modules;
 
 fn released(release: &str, file: &str) -> String {

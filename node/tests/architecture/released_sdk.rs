@@ -49,10 +49,10 @@ trait Sendable<T>: Future<Output = T> + Send {}
 
 impl<T, F: Future<Output = T> + Send> Sendable<T> for F {}
 
-#[path = "released/57cc7a0/sdk.rs"]
+#[path = "released/0.1.0+7/sdk.rs"]
 mod level_7;
 
-#[path = "released/586e3ea5/sdk.rs"]
+#[path = "released/0.2.0/sdk.rs"]
 mod level_8;
 
 #[path = "released/0.3.0/sdk.rs"]

@@ -46,7 +46,7 @@ fn socket(server: &Server) -> Cli {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
     let mut server = Server::new(Setup::default())?;
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/57cc7a0/data.tar.gz");
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/0.1.0+7/data.tar.gz");
     tar::Archive::new(GzDecoder::new(std::fs::File::open(kept)?)).unpack(server.data())?;
     server.again().await?;
     let open = server.client()?;

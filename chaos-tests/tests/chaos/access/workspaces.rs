@@ -73,7 +73,7 @@ async fn settings_are_validated_and_survive_a_kill() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finished() -> Result<()>
 {
-    let server = start_on_kept("2026-11-22").await?;
+    let server = start_on_kept("0.1.0-dev").await?;
     let cli = server.commands();
     let before = names(&cli).await?;
     ensure!(before.contains(&json!("default")), "{before:?}");

@@ -149,7 +149,7 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<()> {
+async fn rows_keep_the_types_and_ids_that_release_0_1_0_gave_them() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
     let dir = TempDir::new()?;

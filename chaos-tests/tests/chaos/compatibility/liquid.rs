@@ -89,7 +89,7 @@ async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() -> Result<()> {
     const TEXT: &str = "Subject: {{ vars.items.size | default: 'some' }} items\n\nHello";
-    let server = start_on_kept("586e3ea5").await?;
+    let server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     client.put_template("cart", TEXT, None, "test").await?;
@@ -107,7 +107,7 @@ async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() ->
 async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
     const JOURNEY: &str = include_str!("fixtures/programs/relay.yaml");
     const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
-    for (release, is_refused) in [("586e3ea5", false), ("0.3.0", true)] {
+    for (release, is_refused) in [("0.2.0", false), ("0.3.0", true)] {
         let server = start_on_kept(release).await?;
         let client = server.client()?;
         let cli = server.commands();

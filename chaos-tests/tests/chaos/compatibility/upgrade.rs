@@ -129,7 +129,7 @@ async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() -> Result<()> {
-    let mut cluster = Cluster::grow(start_on_kept("57cc7a0").await?, 3, Setup::default()).await?;
+    let mut cluster = Cluster::grow(start_on_kept("0.1.0+7").await?, 3, Setup::default()).await?;
     let cli = cluster.node(1).commands();
     succeeds(&cli, PUT_HOOK).await?;
     let status = cli.ends(0, &["cluster", "status"]).await?;
@@ -200,7 +200,7 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_out() -> Result<()> {
-    let server = start_on_kept("format-1").await?;
+    let server = start_on_kept("0.1.0").await?;
     let cli = server.commands();
     succeeds(&cli, PUT_HOOK).await?;
     ensure!(format_of(&server)? == "sojourn 1 level 7\n");
@@ -293,7 +293,7 @@ fn peer_url(server: &Server) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release() -> Result<()> {
-    let server = start_on_kept("57cc7a0").await?;
+    let server = start_on_kept("0.1.0+7").await?;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?.to_string();
     let status = axum::routing::post(async |request: axum::extract::Request| {

@@ -36,7 +36,7 @@ const PEOPLE: [&str; 4] = ["ann", "bo", "cy", "di"];
 async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = || with_relay(Setup::default(), &relay.url());
-    let first = start_on_kept_with("586e3ea5", setup()).await?;
+    let first = start_on_kept_with("0.2.0", setup()).await?;
     let mut cluster = Cluster::grow(first, 3, setup()).await?;
     let client = cluster.client()?;
     let cli = cluster.commands();

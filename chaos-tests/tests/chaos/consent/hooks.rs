@@ -361,7 +361,7 @@ async fn twilios_refusal_of_an_unsubscribed_number_lists_it() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_integration_from_level_8_honours_opt_outs_and_asks_for_an_update() -> Result<()> {
-    let server = start_on_kept("586e3ea5").await?;
+    let server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     let vendors = Vendors::connect(&server, "default").await?;
     let stored = run(&server, "hook show shopify_events --document").await?;

@@ -216,7 +216,7 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audiences_are_refused_until_the_upgrade_is_finished() -> Result<()> {
-    let server = start_on_kept("586e3ea5").await?;
+    let server = start_on_kept("0.2.0").await?;
     let cli = server.commands();
     let path = file(&server, "pro", PRO)?;
     for command in [

@@ -157,7 +157,7 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported() -> Result<()> {
-    let server = start_on_kept("2026-11-22").await?;
+    let server = start_on_kept("0.1.0-dev").await?;
     let client = server.client()?;
     let before = client.report("aufnahme", None).await?;
     let flows: Vec<_> = before.flows.iter().map(|f| (f.count, f.uncounted)).collect();

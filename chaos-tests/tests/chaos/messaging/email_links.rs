@@ -51,7 +51,7 @@ async fn open() -> Result<Shop> {
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
-    let server = start_on_kept_with("586e3ea5", setup).await?;
+    let server = start_on_kept_with("0.2.0", setup).await?;
     let client = server.client()?;
     publish(&client, LISTENER).await?;
     for (name, keys, ..) in READERS {

@@ -197,7 +197,7 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_is_refused_until_an_upgrade_is_finished() -> Result<()> {
     const ADVICE: &str = "sojourn cluster upgrade --finish";
-    let server = start_on_kept("57cc7a0").await?;
+    let server = start_on_kept("0.1.0+7").await?;
     let rows = [(now() - 900 * DAY, "web.signup", "ann")];
     let file = write(server.scratch(), "rows.csv", &rows)?;
     let args = import(&["--history", &file]);

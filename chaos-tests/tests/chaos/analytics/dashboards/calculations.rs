@@ -289,7 +289,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn saving_them_needs_feature_level_9() -> Result<()> {
-    let server = start_on_kept("586e3ea5").await?;
+    let server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     client.put_dashboard(super::SALES, None, "test").await?;
 

@@ -46,7 +46,7 @@ async fn is_unknown(client: &Client, identifier: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_restore() -> Result<()> {
-    let server = start_on_kept("586e3ea5").await?;
+    let server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();
     let scratch = server.scratch().display().to_string();

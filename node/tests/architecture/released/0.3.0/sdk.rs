@@ -1,4 +1,4 @@
-//! The functions and types that this release added to the SDK's client. `../57cc7a0/sdk.rs` explains the checks.
+//! The functions and types that this release added to the SDK's client. `../0.1.0+7/sdk.rs` explains the checks.
 #![allow(dead_code)]
 
 use super::Sendable;

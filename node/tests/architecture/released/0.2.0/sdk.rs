@@ -1,4 +1,4 @@
-//! The items that this release added to the SDK's public API. `../57cc7a0/sdk.rs` pins the rest, and explains the checks.
+//! The items that this release added to the SDK's public API. `../0.1.0+7/sdk.rs` pins the rest, and explains the checks.
 //! Items marked `#[doc(hidden)]` are not part of the API.
 #![allow(dead_code)]
 
