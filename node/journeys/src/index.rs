@@ -243,6 +243,7 @@ impl Work {
             }
             Part::Customers => texts::read(shard, first..=last, &mut batch.customers),
         };
+
         match self {
             Work::Extend(first) => {
                 let (slots, next) = scan::slots(shard, first..=u64::MAX, part.batch_size());

@@ -71,8 +71,7 @@ impl NodeInfo {
     /// # Errors
     /// A listener that has no address.
     pub(crate) fn of(config: &Config, ports: &Ports) -> Result<NodeInfo, NodeError> {
-        let host = rustix::system::uname();
-        let host = host.nodename().to_string_lossy().into_owned();
+        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let address = |local: SocketAddr| match &config.listen.advertise {
             Some(host) if host.contains(':') => format!("[{host}]:{}", local.port()),
             Some(host) => format!("{host}:{}", local.port()),
@@ -211,38 +210,7 @@ pub async fn open_catalog(
     let is_only_voter = members.voters.iter().eq([&folder.node])
         && group.confirmed_voters().await == members.voters;
     if is_only_voter {
-        let mut role = group.role();
-        let owner = role.wait_for(|r| matches!(r, Role::Owner { .. } | Role::Closed { .. }));
-        match owner.await {
-            Ok(role) => {
-                if let Role::Closed { reason } = &*role {
-                    return Err(NodeError::Other(format!("the catalog cannot open: {reason}")));
-                }
-            }
-            Err(e) => return Err(NodeError::other(&e)),
-        }
-
-        if catalog.facts().is_none() {
-            // Wait on the state, because `follow`, which builds the view, is not running yet.
-            catalog
-                .bootstrap(stored::Bootstrap {
-                    cluster: folder.cluster.clone(),
-                    shards: config.cluster.shards.into(),
-                    format: FORMAT,
-                    node: Some(me.stored(folder.node)),
-                })
-                .await
-                .map_err(|e| NodeError::other(&e))?;
-        } else {
-            // Record the node's current addresses, or the node itself if its data directory
-            // predates node records.
-            let announcement = me.announcement(folder);
-            let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
-                join::announced(cluster, &announcement)
-            });
-            noted.await.map_err(|e| NodeError::other(&e))?;
-        }
-        store_level_of_only_node(&catalog, folder).await?;
+        open_as_only_voter(&catalog, folder, config, me).await?;
     }
 
     // A node that has no peers has applied its whole log by now.
@@ -269,6 +237,48 @@ pub async fn open_catalog(
             CATALOG_WITHIN.as_secs()
         ))),
     }
+}
+
+/// Waits until this node owns the catalog, then records the new cluster or the node's addresses.
+async fn open_as_only_voter(
+    catalog: &Arc<Catalog>,
+    folder: &Folder,
+    config: &Config,
+    me: &NodeInfo,
+) -> Result<(), NodeError> {
+    let mut role = catalog.group().role();
+    let owner = role.wait_for(|r| matches!(r, Role::Owner { .. } | Role::Closed { .. }));
+    match owner.await {
+        Ok(role) => {
+            if let Role::Closed { reason } = &*role {
+                return Err(NodeError::Other(format!("the catalog cannot open: {reason}")));
+            }
+        }
+        Err(e) => return Err(NodeError::other(&e)),
+    }
+
+    if catalog.facts().is_none() {
+        // Wait on the state, because `follow`, which builds the view, is not running yet.
+        catalog
+            .bootstrap(stored::Bootstrap {
+                cluster: folder.cluster.clone(),
+                shards: config.cluster.shards.into(),
+                format: FORMAT,
+                node: Some(me.stored(folder.node)),
+            })
+            .await
+            .map_err(|e| NodeError::other(&e))?;
+    } else {
+        // Record the node's current addresses, or the node itself if its data directory
+        // predates node records.
+        let announcement = me.announcement(folder);
+        let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
+            join::announced(cluster, &announcement)
+        });
+        noted.await.map_err(|e| NodeError::other(&e))?;
+    }
+    store_level_of_only_node(catalog, folder).await?;
+    Ok(())
 }
 
 /// Waits until the catalog includes this node, and has access control if the node has seen it

@@ -220,8 +220,7 @@ impl Folder {
         let level = FolderLevel::read(dir).map_err(unsafe_data)?;
         let read = |name: &str| read_text(&dir.join(name)).map_err(unsafe_data);
         let id = read("node-id")?;
-        let node = id.parse().ok().filter(|node| *node > 0);
-        let node = node.ok_or_else(|| {
+        let node = id.parse().ok().filter(|node| *node > 0).ok_or_else(|| {
             unsafe_data(format!(
                 "the file node-id contains {id:?}, expected a number above 0; put it back from a copy"
             ))

@@ -66,13 +66,18 @@ async fn asked(client: &Client) -> Vec<String> {
             journey: "visits".to_owned(),
             instance: None,
         };
-        let e = client.get(&latest, Read::default()).await.expect("it is found");
-        let e = e.execution.expect("it is shown");
+        let e = client
+            .get(&latest, Read::default())
+            .await
+            .expect("it is found")
+            .execution
+            .expect("it is shown");
         let by_id = client
             .get(&ExecutionRef::Id(e.id.clone()), Read::default())
             .await
             .expect("it is found");
         assert_eq!(by_id.execution.as_ref(), Some(&e));
+
         let why = client.why(&latest, Read::default()).await.expect("it says why");
         let of = ExecutionRef::Customer(who(name));
         let timeline: Vec<_> =
@@ -81,12 +86,14 @@ async fn asked(client: &Client) -> Vec<String> {
             client.receipt(&who(name), "till", &format!("in-{name}")).await.expect("it is known");
         all.push(format!("{e:?} {} {timeline:?} {receipt:?}", why.summary));
     }
+
     for page_size in [1, 100] {
         let filter = Filter { page_size: Some(page_size), ..Filter::default() };
         let listed: Vec<_> = client.list(filter).try_collect().await.expect("it lists");
         let ids: Vec<String> = listed.iter().map(|e| format!("{} {}", e.id, e.stage)).collect();
         all.push(format!("{ids:?}"));
     }
+
     let filter = Filter { customer: Some(who(CUSTOMERS[2])), ..Filter::default() };
     let listed: Vec<_> = client.list(filter).try_collect().await.expect("it lists");
     assert!(listed.iter().all(|e| e.customer.as_ref().is_some_and(|c| c.value == CUSTOMERS[2])));
@@ -131,6 +138,7 @@ async fn come_back(server: &Server) {
             send(&server.client, "shop.opened", name, &format!("again-{name}")).await,
             ("started", false)
         );
+
         let of = ExecutionRef::Latest {
             customer: who(name),
             journey: "visits".to_owned(),
@@ -140,6 +148,7 @@ async fn come_back(server: &Server) {
         assert_eq!(e.map(|e| (e.run, e.stage)), Some((2, "inside".to_owned())));
         assert_eq!(server.metric("customers").await, before, "{name} is not somebody new");
     }
+
     server.has_away(0).await;
 }
 
@@ -225,6 +234,7 @@ stages:
   - { stage: paid, end: done }
 ";
     server.client.publish(journey, "test").await.expect("publishes");
+
     let send = async |kind: &str, order: &str| {
         let signal = Signal::with_id(kind, format!("{kind} {order}"))
             .source("till")
@@ -236,12 +246,14 @@ stages:
             other => panic!("{other:?}"),
         }
     };
+
     assert_eq!(send("order.placed", "a 1").await.first_word(), "started");
     let other = send("order.paid", "b 2").await;
     assert!(other.no_match && !other.decision.is_empty(), "{other:?}");
     let again = send("order.paid", "b 2").await;
     assert!(again.no_match && again.duplicate, "{again:?}");
     assert_eq!(send("order.paid", "a 1").await.first_word(), "moved");
+
     let page =
         server.client.unmatched_page(&UnmatchedFilter::default(), "").await.expect("it lists");
     assert_eq!((page.signals.len(), page.no_match.len()), (0, 1));
@@ -257,6 +269,7 @@ async fn what_moved_nothing_is_listed() {
     for name in CUSTOMERS {
         send(&server.client, "shop.opened", name, &format!("in-{name}")).await;
     }
+
     let mut sent = Vec::new();
     for round in 0..7 {
         for name in CUSTOMERS {
@@ -267,23 +280,28 @@ async fn what_moved_nothing_is_listed() {
         }
     }
     assert_eq!(send(&server.client, "shop.sang", "nobody", "n1").await.0, "no_match");
+
     let first =
         server.client.unmatched_page(&UnmatchedFilter::default(), "").await.expect("it lists");
     let ids: Vec<_> =
         first.no_match.iter().filter_map(|n| n.signal.as_ref()).map(|s| s.id.as_str()).collect();
     assert_eq!(ids, ["n1"]);
     listed(&server.client, &sent).await;
+
     server.stop();
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
     listed(&server.client, &sent).await;
+
     for name in CUSTOMERS {
         send(&server.client, "shop.sang", name, &format!("last-{name}")).await;
         sent.push(("shop.sang".to_owned(), format!("last-{name}")));
     }
     listed(&server.client, &sent).await;
+
     server.kill();
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
     listed(&server.client, &sent).await;
+
     let error =
         server.client.unmatched_page(&UnmatchedFilter::default(), "nonsense").await.unwrap_err();
     assert!(error.to_string().contains("page_token"), "{error}");
@@ -300,6 +318,7 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
                 page_size: Some(page_size),
                 ..UnmatchedFilter::default()
             };
+
             let mut found = Vec::new();
             let mut places = Vec::new();
             let mut token = String::new();
@@ -318,6 +337,7 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
                     break;
                 }
             }
+
             assert!(places.is_sorted(), "{places:?}");
             found.sort();
             assert_eq!(found.iter().collect::<Vec<_>>(), expected, "{kind:?} {page_size}");

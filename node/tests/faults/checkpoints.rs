@@ -51,6 +51,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
     let (acknowledged, before) = used_folder(&template).await;
+
     type Damage = fn(&Path);
     let damages: [(&str, Damage); 5] = [
         ("bytes", |c| corrupt(&c.join("db"), 97)),
@@ -64,10 +65,12 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
         ("its settings corrupt", |c| corrupt(&c.join("conf"), 7)),
         ("all of it deleted", |c| std::fs::remove_dir_all(c).unwrap()),
     ];
+
     for (name, damage) in damages {
         let dir = folder.path().join(name.replace(' ', "-"));
         copy_all(&template, &dir);
         damage(&dir.join("checkpoints"));
+
         let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
         all_there(&server.client, &acknowledged).await;
         let after = story(&server.client, &acknowledged).await;
@@ -75,6 +78,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
         goes_on(&server.client, "new").await;
         let log = server.log();
         assert!(log.contains("WARN") && log.contains("was rebuilt from history"), "{name}: {log}");
+
         // The rebuilt checkpoints are saved, so the next start does not need history.
         server.stop();
         let (code, shown) = repair(&dir, &[]);

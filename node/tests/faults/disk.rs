@@ -95,6 +95,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     let client = server.client.clone();
     publish(&client).await;
     let acknowledged = send_all(&client, 0..5).await;
+
     disk.fill_up_to(10 << 20);
     let quick = client.with_deadline(Duration::from_secs(2));
     // The node checks free space once a second.
@@ -105,6 +106,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
         error.message().contains("limits.disk_free_min") && error.message().contains("free some"),
         "{error}"
     );
+
     // Reads still work.
     all_there(&client, &acknowledged).await;
     story(&client, &acknowledged).await;
@@ -115,10 +117,12 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     };
     client.why(&of, Read::default()).await.expect("answers");
     assert!(server.log().contains("the disk is nearly full"));
+
     disk.make_room();
     // The client retries until its deadline.
     goes_on(&client, "after").await;
     server.kill();
+
     // A disk that is already full at startup gives the same error.
     disk.fill_up_to(10 << 20);
     let server = Server::serves(&dir, &env).await;
@@ -177,16 +181,19 @@ async fn a_full_disk_stops_the_node_and_loses_nothing() {
         let server = Server::serves(&dir, &env).await;
         publish(&server.client).await;
         let mut acknowledged = send_all(&server.client, 0..10).await;
+
         disk.fill_up_to(6 << 20);
         acknowledged.extend(send_until_the_end(&server.client).await);
         let ended = server.gone();
         ended.refuses(&["writing", "the disk is full", "free some space", "start the node again"]);
         let shown = dir.display().to_string();
         ended.refuses(&[&shown]);
+
         disk.make_room();
         let server = Server::serves(&dir, &env).await;
         all_there(&server.client, &acknowledged).await;
         goes_on(&server.client, "after").await;
+
         let story = story(&server.client, &acknowledged).await;
         server.stop();
         let server = Server::serves(&dir, &env).await;
@@ -233,6 +240,7 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
     config.listen.http.set_port(0);
     config.listen.peer.set_port(0);
     config.cluster.bootstrap = true;
+
     let run = || {
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap()
     };
@@ -252,6 +260,7 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
         let client = Client::connect(format!("http://{}", node.grpc)).await.unwrap();
         publish(&client).await;
         let acknowledged = send_all(&client, 0..10).await;
+
         disk.set(Fault::Sync);
         let quick = client.with_deadline(Duration::from_millis(500));
         for n in 0..6 {
@@ -261,6 +270,7 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
                 "acknowledged what is not on disk: {outcome:?}"
             );
         }
+
         let failed = tokio::time::timeout(PATIENCE, node.failed()).await.expect("it fails");
         let NodeError::Failed(failure) = &failed else { panic!("{failed}") };
         assert!(failed.is_data(), "{failed}");
@@ -271,12 +281,14 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
                 && failure.todo.contains("start the node again"),
             "{failure}"
         );
+
         // The node stays failed after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
         let outcome = quick.send(signal("t.start", "healed", 10)).await;
         assert!(!matches!(outcome, Ok(Outcome::Done(_))), "{outcome:?}");
         acknowledged
     });
+
     // Simulate the end of the process.
     drop(runtime);
     let runtime = run();

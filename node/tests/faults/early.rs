@@ -68,6 +68,7 @@ async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
         );
         server.client.publish(&journey, "test").await.expect("publishes");
     }
+
     let mut number = 0;
     for (kind, n) in [("till.opened", 0), ("till.waved", 0), ("till.closed", 1), ("till.paid", 2)] {
         number += 1;
@@ -78,6 +79,7 @@ async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
             .expect("it is data");
         server.client.send(signal).await.expect("it is answered");
     }
+
     let filter = UnmatchedFilter::default();
     let types = |page: sojourn_client::wire::ListUnmatchedResponse| {
         let mut types: Vec<String> = page

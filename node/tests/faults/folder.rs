@@ -44,13 +44,16 @@ async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
             &["somebody else", "belongs to cluster"],
         ),
     ];
+
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
     Server::serves(&template, NO_CHECKPOINTS).await.stop();
+
     for (number, (damage, code, words)) in cases.into_iter().enumerate() {
         let dir = folder.path().join(format!("case-{number}"));
         copy_all(&template, &dir);
         damage(&dir);
+
         let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
         ended.ends(code, words);
         let shown = dir.display().to_string();

@@ -36,6 +36,7 @@ async fn damage_files(every_file: bool) {
     acknowledged.extend(send_all(&server.client, 20..25).await);
     let before = story(&server.client, &acknowledged).await;
     server.kill();
+
     let root = template.join("history");
     let mut refused = Vec::new();
     let mut unharmed = Vec::new();
@@ -52,6 +53,7 @@ async fn damage_files(every_file: bool) {
             let dir = folder.path().join("data");
             copy_all(&template, &dir);
             damage(&dir.join(&name));
+
             match Server::start(&dir, NO_CHECKPOINTS).await {
                 Err(ended) => {
                     ended.refuses(&["history", "copy"]);
@@ -72,6 +74,7 @@ async fn damage_files(every_file: bool) {
             std::fs::remove_dir_all(&dir).unwrap();
         }
     }
+
     assert!(refused.len() > 10, "refused {refused:?}, unharmed {unharmed:?}");
 }
 

@@ -31,6 +31,7 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
     publish(&server.client).await;
     let acknowledged = send_all(&server.client, 0..20).await;
     server.kill();
+
     // A torn write: a record's header and part of its body.
     let last = newest(&dir);
     let mut bytes = std::fs::read(&last.path).unwrap();
@@ -41,9 +42,11 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
     bytes.extend(footer_at.to_be_bytes());
     bytes.extend([0xa5; 164]);
     std::fs::write(&last.path, &bytes).unwrap();
+
     let (code, shown) = repair(&dir, &[]);
     assert_eq!(code, 0, "{shown}");
     assert!(shown.contains("a torn record of 180 bytes"), "{shown}");
+
     let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
     let log = server.log();
     assert!(
@@ -52,6 +55,7 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
     );
     all_there(&server.client, &acknowledged).await;
     goes_on(&server.client, "new").await;
+
     server.kill();
     let mut server = Server::serves(&dir, NO_CHECKPOINTS).await;
     let log = server.log();
@@ -117,6 +121,7 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
     publish(&server.client).await;
     let covered = send_all(&server.client, 0..20).await;
     server.stop();
+
     // This test relies on a clean stop checkpointing every shard.
     let (_, shown) = repair(&dir, &["--json"]);
     let json: serde_json::Value = serde_json::from_str(&shown).expect("it is json");
@@ -125,6 +130,7 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
         c.keys().filter(shard).count()
     });
     assert_eq!(covered_shards, Some(2), "{shown}");
+
     let boundary = newest(&dir).good_bytes;
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
     let mut later = send_all(&server.client, 20..30).await;
@@ -133,18 +139,22 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
     server.kill();
     let template = folder.path().join("template");
     copy_all(&dir, &template);
+
     for offset in [boundary / 3, behind] {
         std::fs::remove_dir_all(&dir).unwrap();
         copy_all(&template, &dir);
         flip(&newest(&dir).path, offset);
+
         let ended = Server::start(&dir, NO_CHECKPOINTS).await.err().expect("it refuses");
         ended.refuses(&["offset", "`sojourn repair`"]);
         let (code, shown) = repair(&dir, &["--apply"]);
         assert_eq!(code, 0, "{shown}");
+
         let server = Server::serves(&dir, NO_CHECKPOINTS).await;
         all_there(&server.client, &covered).await;
         let lost = missing(&server.client, &later).await;
         assert!(!lost.is_empty(), "at {offset}: {shown}");
+
         send_all(&server.client, 20..40).await;
         let before = story(&server.client, &later).await;
         server.kill();

@@ -21,13 +21,16 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
     config.cluster.shards = 2;
     config.cluster.bootstrap = true;
     config.limits.disk_free_min = 0;
+
     let node = Node::start(&config).await.unwrap();
     let shards = node.shards();
     let before = shards.local(1).unwrap();
+
     // The node did not request this, so the replica manager sees a replica that closed itself.
     let group = before.group.clone();
     group.close().await;
     assert!(matches!(&*group.role().borrow(), Role::Closed { .. }));
+
     let opened = async {
         loop {
             match shards.local(1) {
@@ -41,5 +44,6 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
     let mut open = after.open();
     let owned = open.wait_for(|open| *open);
     tokio::time::timeout(PATIENCE, owned).await.unwrap().unwrap();
+
     node.stop().await;
 }

@@ -101,6 +101,7 @@ impl Server {
         ];
         let mut child =
             sojourn(&arguments, dir, env).stdout(Stdio::null()).spawn().expect("the binary starts");
+
         let stderr = child.stderr.take().expect("it is piped");
         let (sender, lines) = mpsc::channel();
         std::thread::spawn(move || {
@@ -110,6 +111,7 @@ impl Server {
                 }
             }
         });
+
         let mut log = Vec::new();
         let until = Instant::now() + PATIENCE;
         loop {
@@ -122,8 +124,10 @@ impl Server {
                         .map(|(grpc, http)| (format!("http://{grpc}"), http.to_owned()));
                     log.push(line);
                     if let Some((grpc, http)) = addresses {
-                        let client = Client::connect(grpc).await.expect("it answers");
-                        let client = client.with_deadline(Duration::from_secs(20));
+                        let client = Client::connect(grpc)
+                            .await
+                            .expect("it answers")
+                            .with_deadline(Duration::from_secs(20));
                         return Ok(Server { child, client, http, lines, log });
                     }
                 }

@@ -11,9 +11,11 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     let published = publish(&members[1], JOURNEY).await;
     assert!(published.live, "{published:?}");
     assert_eq!((published.version, published.unchanged), (1, false));
+
     // again, at the owner: the same version
     let again = publish(&members[0], JOURNEY).await;
     assert_eq!((again.version, again.unchanged), (1, true));
+
     let mut client = members[1].journeys();
     let off = v1::DeactivateRequest {
         journey: "line".into(),
@@ -27,6 +29,7 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
         v1::ActivateRequest { journey: "line".into(), actor: "ann".into(), ..Default::default() };
     let info = client.activate(on).await.unwrap().into_inner().journey;
     assert_eq!(info.unwrap().state, v1::JourneyState::Active as i32);
+
     let endpoint = v1::Endpoint {
         name: "crm".into(),
         url: "http://localhost:1/".into(),
@@ -37,13 +40,13 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
         actor: "ann".into(),
         ..Default::default()
     };
-    let put = client.put_endpoint(put).await.unwrap().into_inner();
-    let put = put.endpoint.unwrap();
+    let put = client.put_endpoint(put).await.unwrap().into_inner().endpoint.unwrap();
     assert!(put.put_at > 0, "{put:?}");
     assert_eq!(v1::Endpoint { put_at: 0, ..put }, endpoint);
     let mut first = members[0].journeys();
     let listed = first.list_endpoints(v1::ListEndpointsRequest::default());
     assert_eq!(listed.await.unwrap().into_inner().endpoints.len(), 1);
+
     let delete =
         v1::DeleteEndpointRequest { name: "crm".into(), actor: "ann".into(), ..Default::default() };
     client.delete_endpoint(delete.clone()).await.unwrap();
@@ -52,12 +55,14 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     let there = client.delete_endpoint(delete).await.unwrap_err();
     assert_eq!(there.code(), Code::FailedPrecondition);
     assert_eq!(here.message(), there.message());
+
     // An invalid definition is refused with the positions of its errors.
     let bad = v1::PublishRequest { text: "journey: [".into(), ..Default::default() };
     let status = client.publish(bad).await.unwrap_err();
     assert_eq!(status.code(), Code::InvalidArgument);
     let details = status.get_error_details();
     assert!(!details.bad_request().unwrap().field_violations.is_empty());
+
     // A forwarded request is not forwarded again, but the header is ignored on the public port.
     let forwarded = || {
         let mut request =
@@ -73,6 +78,7 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     let info = details.error_info().unwrap();
     assert_eq!(info.reason, "not_owner");
     assert_eq!(info.metadata["owner"], members[0].node.id.to_string());
+
     stop(members).await;
 }
 

@@ -47,6 +47,7 @@ async fn a_page_is_no_larger_than_clients_take() {
         send(&members[0], noted(&format!("c{n}"), n, "t.start")).await;
         send(&members[0], noted("one", n, "t.start")).await;
     }
+
     for order in [v1::ExecutionOrder::Unspecified, v1::ExecutionOrder::Started] {
         let mut found = BTreeSet::new();
         let mut request = v1::ListExecutionsRequest {
@@ -57,8 +58,7 @@ async fn a_page_is_no_larger_than_clients_take() {
         let mut pages = 0;
         loop {
             let from = &members[pages % 2];
-            let page = from.executions().list(request.clone()).await.unwrap();
-            let page = page.into_inner();
+            let page = from.executions().list(request.clone()).await.unwrap().into_inner();
             assert!(page.encoded_len() < MESSAGE, "{order:?}");
             for e in &page.executions {
                 assert!(found.insert(e.id.clone()), "{order:?}: {} comes twice", e.id);
@@ -71,6 +71,7 @@ async fn a_page_is_no_larger_than_clients_take() {
         }
         assert_eq!((found.len(), pages > 1), (MANY + 1, true), "{order:?}");
     }
+
     for newest_first in [false, true] {
         let mut seen = 0;
         let mut bytes = 0;
@@ -94,6 +95,7 @@ async fn a_page_is_no_larger_than_clients_take() {
         assert_eq!(seen, MANY, "newest first: {newest_first}");
         assert!(bytes > MESSAGE, "{bytes}");
     }
+
     stop(members).await;
 }
 
@@ -101,6 +103,7 @@ async fn a_page_is_no_larger_than_clients_take() {
 async fn reflection_of_both_versions_lists_what_the_port_serves() {
     let members = cluster(1).await;
     let channel = members[0].channel.clone();
+
     let asked = current::ServerReflectionRequest {
         host: String::new(),
         message_request: Some(current::server_reflection_request::MessageRequest::ListServices(
@@ -123,6 +126,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         }
         other => panic!("{other:?}"),
     };
+
     let asked = v1alpha::ServerReflectionRequest {
         host: String::new(),
         message_request: Some(v1alpha::server_reflection_request::MessageRequest::ListServices(
@@ -144,6 +148,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         }
         other => panic!("{other:?}"),
     };
+
     assert_eq!(listed, earlier);
     let ours: Vec<&str> = listed.iter().filter_map(|s| s.strip_prefix("sojourn.v1.")).collect();
     let served = [
@@ -163,6 +168,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         "Backups",
     ];
     assert!(served.iter().all(|name| ours.contains(name)), "{ours:?}");
+
     // The schemas have other services too, such as those of the benchmarks and the peer port.
     let listed = listed.iter().filter(|name| name.starts_with("sojourn."));
     assert_eq!(listed.map(String::as_str).collect::<Vec<_>>(), sojourn_proto::rpc::SERVICES);

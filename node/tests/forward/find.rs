@@ -161,6 +161,7 @@ async fn a_count_is_as_long_as_its_list() {
         }),
         (v1::ExecutionFilter { journeys: vec!["another".into()], ..filter() }, &|_| false),
     ];
+
     for (filter, expected) in cases {
         let expected: Vec<i64> = (0..CUSTOMERS).filter(|n| expected(*n)).collect();
         let list = v1::ListExecutionsRequest {
@@ -171,20 +172,21 @@ async fn a_count_is_as_long_as_its_list() {
         let mut numbers = listed(&members, list).await;
         numbers.sort_unstable();
         assert_eq!(numbers, expected, "{filter:?}");
+
         for member in &members {
             let request = v1::CountExecutionsRequest {
                 filter: Some(filter.clone()),
                 by_stage: true,
                 ..Default::default()
             };
-            let counted = member.executions().count(request).await.unwrap();
-            let counted = counted.into_inner();
+            let counted = member.executions().count(request).await.unwrap().into_inner();
             assert_eq!(counted.count, expected.len() as u64, "{filter:?}");
             let stages = counted.stages.iter().map(|s| s.count);
             assert_eq!(stages.sum::<u64>(), counted.count);
             assert!(!counted.at_least && counted.missing_shards.is_empty());
         }
     }
+
     for wrong in ["vars.n >", "signal.data.n == 1", "n > 1"] {
         let request = v1::CountExecutionsRequest {
             filter: Some(v1::ExecutionFilter { r#where: wrong.into(), ..filter() }),
@@ -208,14 +210,15 @@ async fn a_report_says_how_those_inside_are() {
         expected_visit: None,
     };
     members[0].executions().hold(hold).await.unwrap();
+
     let request = v1::ReportRequest {
         journey: "line".into(),
         inside: true,
         partial: true,
         ..Default::default()
     };
-    let report = members[0].journeys().report(request).await.unwrap();
-    let report = report.into_inner();
+    let report = members[0].journeys().report(request).await.unwrap().into_inner();
+
     assert!(report.missing_shards.is_empty() && !report.inside_at_least);
     let stages: BTreeMap<_, _> = report.stages.iter().map(|s| (&*s.stage, s)).collect();
     let first = stages["first"];
@@ -285,6 +288,7 @@ async fn a_timeline_can_be_read_backwards_and_by_kind() {
         expected_visit: None,
     };
     members[0].executions().hold(hold).await.unwrap();
+
     let read = async |newest_first, kinds: &[Kind], page_size| {
         let mut decisions = Vec::new();
         let mut request = v1::TimelineRequest {
@@ -296,8 +300,7 @@ async fn a_timeline_can_be_read_backwards_and_by_kind() {
         };
         for turn in 0.. {
             let mut executions = members[turn % 2].executions();
-            let page = executions.timeline(request.clone()).await.unwrap();
-            let page = page.into_inner();
+            let page = executions.timeline(request.clone()).await.unwrap().into_inner();
             decisions.extend(page.entries.into_iter().map(|e| e.decision));
             request.page_token = page.next_page_token;
             if request.page_token.is_empty() {
@@ -306,6 +309,7 @@ async fn a_timeline_can_be_read_backwards_and_by_kind() {
         }
         decisions
     };
+
     let mut all = read(false, &[], 100).await;
     assert_eq!(all.len(), 3, "it started, moved and was held");
     assert_eq!(read(false, &[Kind::Moves], 1).await, all[..2]);

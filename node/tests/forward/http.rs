@@ -71,8 +71,8 @@ async fn the_http_port_serves_the_console() {
         assert_eq!(other.text().await.unwrap(), page, "{path}");
     }
 
-    let script = page.split('"').find(|part| part.starts_with("/assets/"));
-    let script = script.expect("the page has a script");
+    let script =
+        page.split('"').find(|part| part.starts_with("/assets/")).expect("the page has a script");
     for (encodings, encoded) in [
         ("br;q=1.0, gzip;q=0.8", "gzip"),
         ("*", "gzip"),
@@ -137,6 +137,7 @@ async fn answer(response: Response) -> (v1::ListJourneysResponse, String) {
 async fn only_own_pages_may_call_either_port() {
     let members = cluster(1).await;
     publish(&members[0], JOURNEY).await;
+
     let http = Client::new();
     for to in [members[0].node.http, members[0].node.grpc] {
         let own = format!("http://{to}");
@@ -145,6 +146,7 @@ async fn only_own_pages_may_call_either_port() {
         let host = HOST.as_str();
         let origin = ORIGIN.as_str();
         let site = "sec-fetch-site";
+
         let admitted: [&[(&str, &str)]; 3] = [
             // A client that is not a browser.
             &[],
@@ -159,6 +161,7 @@ async fn only_own_pages_may_call_either_port() {
             assert_eq!(listed.journeys[0].name, "line");
             assert!(trailers.contains("grpc-status:0"), "{trailers}");
         }
+
         let refused: [&[(&str, &str)]; 6] = [
             &[(origin, "https://evil.example"), (site, "cross-site")],
             &[(origin, "https://evil.example")],

@@ -50,8 +50,7 @@ fn ports() -> [SocketAddr; 3] {
 }
 
 async fn ready(http: SocketAddr) {
-    let client = reqwest::Client::builder().timeout(Duration::from_secs(2));
-    let client = client.build().unwrap();
+    let client = reqwest::Client::builder().timeout(Duration::from_secs(2)).build().unwrap();
     until("the owner is ready", async || {
         let answer = client.get(format!("http://{http}/ready")).send().await.ok()?;
         answer.status().is_success().then_some(())
@@ -64,6 +63,7 @@ async fn ready(http: SocketAddr) {
 async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again() {
     const CUSTOMERS: usize = 40;
     const EACH: usize = 12;
+
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("owner");
     let ports = ports();
@@ -89,6 +89,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
     let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
+
     let mut receipts: HashMap<u64, v1::Receipt> = HashMap::new();
     let mut unknown = 0;
     let mut nothing_done = 0;
@@ -127,6 +128,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
         }
     };
     tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+
     assert!(unknown > 0, "nothing was under way when it was killed");
     assert!(nothing_done > 0, "nothing waited");
     // Each customer has at most one signal in flight.
@@ -142,6 +144,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
             assert_eq!(receipt.decision, first.decision);
         }
     }
+
     for n in 0..CUSTOMERS {
         let went = timeline(&member, &format!("c{n}")).await;
         let mut expected: Vec<String> =

@@ -21,6 +21,7 @@ async fn stream(
     let signals: Vec<v1::Signal> = (0..CUSTOMERS * EACH)
         .map(|n| signal(&format!("c{}", n % CUSTOMERS), &format!("s{n:05}"), "t.step"))
         .collect();
+
     let (tx, rx) = tokio::sync::mpsc::unbounded_channel();
     let mut requests = signals.iter().enumerate().map(|(number, signal)| v1::StreamRequest {
         number: number as u64,
@@ -32,6 +33,7 @@ async fn stream(
     }
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
     let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
+
     let mut answers: BTreeMap<u64, v1::ItemResult> = BTreeMap::new();
     let all = async {
         while answers.len() < signals.len() {
@@ -46,6 +48,7 @@ async fn stream(
         }
     };
     tokio::time::timeout(PATIENCE, all).await.expect("all answered");
+
     let errors = answers.into_iter().filter_map(|(number, result)| match result.result {
         Some(v1::item_result::Result::Receipt(_)) => None,
         Some(v1::item_result::Result::Error(error)) => {
@@ -63,6 +66,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
     for n in 0..CUSTOMERS {
         send(&members[n % 3], signal(&format!("c{n}"), "start", "t.start")).await;
     }
+
     let (acked, mut progress) = tokio::sync::mpsc::unbounded_channel();
     let moves = async {
         // Once signals are flowing, transfer every shard to the next node, twice.
@@ -84,6 +88,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
         while progress.recv().await.is_some() {}
     };
     let (errors, ()) = tokio::join!(stream(&members[1], acked), moves);
+
     assert!(errors.is_empty(), "{errors:?}");
     for n in 0..CUSTOMERS {
         let went = timeline(&members[n % 3], &format!("c{n}")).await;
@@ -102,6 +107,7 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
     for n in 0..CUSTOMERS {
         send(&members[0], signal(&format!("c{n}"), "start", "t.start")).await;
     }
+
     let leaving = members.remove(0);
     let (acked, mut progress) = tokio::sync::mpsc::unbounded_channel();
     let leaves = async {
@@ -110,6 +116,7 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
     };
     let (errors, ()) = tokio::join!(stream(&members[0], acked), leaves);
     assert!(errors.is_empty(), "{errors:?}");
+
     // reads: linearizable through either node, and stale from each replica
     for n in 0..CUSTOMERS {
         let who = format!("c{n}");
@@ -123,6 +130,7 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
             let shown = member.executions().get(stale).await.unwrap().into_inner();
             assert!((0..10_000).contains(&shown.age_ms), "{} ms", shown.age_ms);
         }
+
         // what was written through one node is read at the other with its position
         let receipt = send(&members[0], signal(&who, "last", "t.end")).await;
         let get = v1::GetExecutionRequest {
@@ -133,6 +141,7 @@ async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
         assert_eq!(shown.execution.unwrap().status, v1::Status::Completed as i32);
         assert!(shown.position.unwrap().index >= receipt.position.unwrap().index);
     }
+
     let report = v1::ReportRequest { journey: "line".into(), ..Default::default() };
     let mut reports = Vec::new();
     for member in &members {

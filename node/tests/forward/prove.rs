@@ -34,6 +34,7 @@ async fn a_text_is_tried_without_being_published() {
     let mut client = members[0].journeys();
     let request =
         v1::TryRequest { text: JOURNEY.into(), tests: TESTS.into(), ..Default::default() };
+
     let tried = client.r#try(request.clone()).await.unwrap().into_inner();
     assert!(tried.problems.is_empty() && tried.test_problems.is_empty(), "{tried:?}");
     assert!(!tried.passed);
@@ -48,6 +49,7 @@ async fn a_text_is_tried_without_being_published() {
     let execution = steps[0].why.clone().unwrap().execution.unwrap();
     let three = v1::value::Kind::Int64(3);
     assert_eq!(execution.variables["n"].kind, Some(three));
+
     // one entry each, as in a timeline
     let entry = &steps[2].entries[0];
     let cause = entry.cause.clone().unwrap().cause.unwrap();
@@ -58,10 +60,12 @@ async fn a_text_is_tried_without_being_published() {
     };
     assert_eq!(next(&steps[0]), ["t.step", "t.end"]);
     assert_eq!(next(&steps[3]), Vec::<String>::new());
+
     // The returned test file passes.
     let again = v1::TryRequest { tests: tried.as_test.clone(), ..request.clone() };
     let again = client.r#try(again).await.unwrap().into_inner();
     assert!(again.passed, "{}\n{again:?}", tried.as_test);
+
     // Problems have positions in both the journey and the test file.
     let wrong =
         v1::TryRequest { tests: TESTS.replace("signal: t.end", "signl: t.end"), ..request.clone() };
@@ -71,6 +75,7 @@ async fn a_text_is_tried_without_being_published() {
     let wrong = client.r#try(wrong).await.unwrap().into_inner();
     assert_eq!(wrong.problems[0].line, 9, "{wrong:?}");
     assert!(wrong.tests.is_empty() && !wrong.passed);
+
     let listed = client.list(v1::ListJourneysRequest::default());
     assert!(listed.await.unwrap().into_inner().journeys.is_empty());
     stop(members).await;
@@ -85,8 +90,10 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
         let mut client = members[1].journeys();
         client.plan_publish(request).await.unwrap().into_inner()
     };
+
     let first = plan(JOURNEY).await;
     assert_eq!((first.version, first.live_version, first.inside), (1, 0, 0));
+
     publish(&members[0], JOURNEY).await;
     for (customer, kinds) in
         [("a", &["t.start"][..]), ("b", &["t.start", "t.step"]), ("c", &["t.start", "t.end"])]
@@ -95,6 +102,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
             send(&members[0], signal(customer, kind, kind)).await;
         }
     }
+
     let text = JOURNEY.replace("{ to: even, on: t.step }", "{ to: even, after: 2d }");
     let planned = plan(&text).await;
     assert!(planned.valid && !planned.unchanged);
@@ -111,6 +119,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     assert_eq!(change.text, "transition 1: after 2d (was: on t.step)");
     assert!(change.place.starts_with("stage/odd/transition/"), "{change:?}");
     assert_eq!(plan("journey: [").await.problems.len(), 1);
+
     // somebody else publishes in between
     let other = JOURNEY.replace("converted", "bought");
     assert_eq!(publish(&members[0], &other).await.version, 2);
@@ -124,6 +133,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     assert_eq!(refused.code(), Code::FailedPrecondition);
     let reason = refused.get_details_error_info().unwrap().reason;
     assert_eq!(reason, "other_live", "{refused}");
+
     let request =
         v1::PublishRequest { expected_live: Some(plan(&text).await.live_version), ..request };
     let published = client.publish(request.clone()).await.unwrap().into_inner();
@@ -131,6 +141,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     // A retry after a lost response is not a conflict.
     let again = client.publish(request).await.unwrap().into_inner();
     assert_eq!((again.version, again.unchanged), (3, true));
+
     for member in &members {
         until("the note is on every node", async || {
             let mut client = member.journeys();
@@ -168,17 +179,20 @@ async fn nobody_overwrites_what_another_has_saved() {
         let mut client = members[1].journeys();
         client.put_draft(request).await.unwrap().into_inner()
     };
+
     let first = put(draft("journey: [", 0, "ann")).await;
     assert!(first.saved);
     let first = first.draft.unwrap();
     assert!(first.revision > 0 && first.saved_at > 0);
     // A retry after a lost response.
     assert!(put(draft("journey: [", 0, "ann")).await.saved);
+
     let refused = put(draft("journey: line", 0, "bob")).await;
     assert!(!refused.saved);
     assert_eq!(refused.draft.as_ref(), Some(&first));
-    let second = put(draft("journey: line", first.revision, "bob")).await;
-    let second = second.draft.filter(|_| second.saved).unwrap();
+
+    let response = put(draft("journey: line", first.revision, "bob")).await;
+    let second = response.draft.filter(|_| response.saved).unwrap();
     assert!(second.revision > first.revision);
     let listed =
         client.list_drafts(v1::ListDraftsRequest::default()).await.unwrap().into_inner().drafts;
@@ -188,6 +202,7 @@ async fn nobody_overwrites_what_another_has_saved() {
         (found.as_ref() == Some(&second)).then_some(())
     })
     .await;
+
     let delete = |revision| v1::DeleteDraftRequest {
         journey: "line".into(),
         expected_revision: revision,
@@ -197,10 +212,12 @@ async fn nobody_overwrites_what_another_has_saved() {
     assert_eq!(kept.into_inner().draft, Some(second.clone()));
     let gone = client.delete_draft(delete(second.revision)).await.unwrap();
     assert!(gone.into_inner().deleted);
+
     // A recreated draft never reuses the old revision.
     let third = put(draft("journey: new", 0, "ann")).await.draft.unwrap();
     assert!(third.revision > second.revision);
     assert!(!put(draft("journey: line", second.revision, "bob")).await.saved);
+
     let large = draft(&"x".repeat((1 << 20) + 1), third.revision, "ann");
     let refused = client.put_draft(large).await.unwrap_err();
     assert_eq!(refused.code(), Code::InvalidArgument);
@@ -241,6 +258,7 @@ async fn recorded_signals_are_run_through_both_texts() {
             send(&members[0], signal(&customer, &number.to_string(), kind)).await;
         }
     }
+
     // A manual move cannot be replayed.
     let by_hand = v1::OverrideRequest {
         command: Some(v1::CommandRequest {
@@ -254,6 +272,7 @@ async fn recorded_signals_are_run_through_both_texts() {
         run_actions: false,
     };
     members[0].executions().r#override(by_hand).await.unwrap();
+
     // Remove the transition from `odd` to the end.
     let odd = "      - { to: even, on: t.step }\n      - { to: done, on: t.end }\n";
     let text = JOURNEY.replace(odd, "      - { to: even, on: t.step }\n");
@@ -261,6 +280,7 @@ async fn recorded_signals_are_run_through_both_texts() {
     let request = v1::ReplayRequest { text, ..Default::default() };
     let mut client = members[1].journeys();
     let answer = client.replay(request.clone()).await.unwrap().into_inner();
+
     assert_eq!((answer.customers, answer.signals, answer.more), (12, 32, false), "{answer:?}");
     let live = answer.live.unwrap();
     let text = answer.text.unwrap();
@@ -275,9 +295,11 @@ async fn recorded_signals_are_run_through_both_texts() {
     assert_eq!(first.text.as_ref().unwrap().stage, "odd");
     assert_eq!(answer.left_out.len(), 1);
     assert_eq!(answer.left_out[0].example, Some(key("c00")));
+
     let few = v1::ReplayRequest { limit: 5, ..request };
     let few = client.replay(few).await.unwrap().into_inner();
     assert!(few.more && (1..=5).contains(&few.customers), "{few:?}");
+
     // nobody was moved
     let get = v1::GetExecutionRequest { execution: Some(reference("c01")), ..Default::default() };
     let got = members[0].executions().get(get).await.unwrap().into_inner();
@@ -308,6 +330,7 @@ async fn the_commands_do_the_same() {
     let one = file("line.yaml", JOURNEY);
     let tests = file("line.test.yaml", TESTS);
     let two = file("two.yaml", &JOURNEY.replacen("on: t.end", "on: t.stop", 1));
+
     let (exit, data, talk) = run(&["draft", "put", &one, "--actor", "ann"], &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     assert!(data.contains("saved by ann"), "{data}");
@@ -320,6 +343,7 @@ async fn the_commands_do_the_same() {
     assert!(data.contains("\"base_version\": 0"), "{data}");
     let (exit, ..) = run(&["draft", "delete", "line"], &server).await;
     assert_eq!(exit, Exit::Done);
+
     let words = ["publish", &one, "--expected-live", "0", "--note", "first", "--tests", &tests];
     let (exit, _, talk) = run(&words, &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");
@@ -327,6 +351,7 @@ async fn the_commands_do_the_same() {
     assert_eq!(data.trim(), TESTS.trim());
     let (_, data, _) = run(&["show", "line", "--json"], &server).await;
     assert!(data.contains("\"note\": \"first\""), "{data}");
+
     send(&members[0], signal("c1", "1", "t.start")).await;
     send(&members[0], signal("c1", "2", "t.end")).await;
     let (exit, data, talk) = run(&["plan", &two], &server).await;
@@ -336,9 +361,11 @@ async fn the_commands_do_the_same() {
         "{data}"
     );
     assert!(talk.contains("no customers are in the journey"), "{talk}");
+
     let (exit, _, talk) = run(&["publish", &two, "--expected-live", "0"], &server).await;
     assert_eq!(exit, Exit::No);
     assert!(talk.contains("version 1 of journey line is live"), "{talk}");
+
     let (exit, data, talk) = run(&["replay", &two], &server).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     assert!(data.contains("id=c1: done (completed as converted) -> even (active)"), "{data}");

@@ -30,6 +30,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
     let [first, second] = &members[..] else {
         panic!("two members");
     };
+
     for n in 0..6 {
         let who = format!("c{n}");
         let get = v1::GetExecutionRequest { execution: Some(reference(&who)), options: None };
@@ -45,6 +46,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
             signal_id: "a".into(),
             ..Default::default()
         };
+
         let mut answers = Vec::new();
         for member in [first, second] {
             let mut client = member.executions();
@@ -58,6 +60,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
         assert_eq!(answers[0], answers[1]);
         assert!(answers[0].0.position.is_some_and(|p| p.index > 0));
         assert_eq!(answers[0].1.entries.len(), 1);
+
         // One node's page token works on another.
         let next = v1::TimelineRequest {
             page_token: answers[0].1.next_page_token.clone(),
@@ -68,6 +71,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
         let there = second.executions().timeline(next).await.unwrap();
         assert_eq!(here.into_inner(), there.into_inner());
     }
+
     let nobody = v1::GetExecutionRequest { execution: Some(reference("nobody")), options: None };
     let here = first.executions().get(nobody.clone()).await.unwrap_err();
     let there = second.executions().get(nobody).await.unwrap_err();
@@ -111,8 +115,7 @@ async fn pages_begin_at_one_node_and_end_at_another() {
             let request =
                 v1::ListUnmatchedRequest { page_size: 7, page_token: token, ..Default::default() };
             let member = &members[(first + pages) % 2];
-            let page = member.signals().list_unmatched(request).await.unwrap();
-            let page = page.into_inner();
+            let page = member.signals().list_unmatched(request).await.unwrap().into_inner();
             found.extend(page.signals.into_iter().map(|s| s.customer.unwrap().value));
             token = page.next_page_token;
             pages += 1;
@@ -185,8 +188,7 @@ async fn a_command_through_another_node_is_done_once() {
         reason: "a test".into(),
         expected_visit: None,
     };
-    let held = members[1].executions().hold(hold.clone()).await.unwrap();
-    let held = held.into_inner();
+    let held = members[1].executions().hold(hold.clone()).await.unwrap().into_inner();
     assert!(!held.duplicate);
     assert_eq!(held.execution.unwrap().status, v1::Status::Held as i32);
     for member in &members {

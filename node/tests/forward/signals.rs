@@ -15,6 +15,7 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
     let member = members.remove(0);
     publish(&member, JOURNEY).await;
     send(&member, signal("c", "start", "t.start")).await;
+
     let (tx, rx) = tokio::sync::mpsc::unbounded_channel();
     let step = move |number: u64| {
         let step = signal("c", &format!("s{number}"), "t.step");
@@ -26,13 +27,13 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
         });
     };
     let outgoing = tokio_stream::wrappers::UnboundedReceiverStream::new(rx);
-    let mut acks = member.signals().stream(outgoing).await.unwrap();
-    let acks = acks.get_mut();
+    let mut acks = member.signals().stream(outgoing).await.unwrap().into_inner();
     let mut next = 0;
     while next < 8 {
         step(next);
         next += 1;
     }
+
     // Send another signal for each response, so that the stream is never idle.
     let mut stopping = Some(member);
     let mut stopped = None;
@@ -53,6 +54,7 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
             stopped = Some(tokio::spawn(member.node.stop()));
         }
     };
+
     ended.expect("an end in order");
     stopped.expect("it was stopped").await.unwrap();
 }
@@ -148,8 +150,7 @@ async fn a_batch_through_another_node_answers_each_item_and_bad_ones_do_not_hop(
         (0..60).map(|n| signal(&format!("c{}", n % 20), &format!("s{n}"), "t.start")).collect();
     signals.push(signal("bad", "x", "not a type"));
     let request = v1::SendBatchRequest { workspace: String::new(), signals };
-    let results = members[1].signals().send_batch(request).await.unwrap();
-    let results = results.into_inner().results;
+    let results = members[1].signals().send_batch(request).await.unwrap().into_inner().results;
     let moved: HashSet<_> = results[..60].iter().map(|r| &receipt(r).decision).collect();
     assert_eq!(moved.len(), 60);
     match &results[60].result {

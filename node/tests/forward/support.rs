@@ -183,8 +183,7 @@ pub async fn timeline(member: &Member, customer: &str) -> Vec<String> {
             page_token: token,
             ..Default::default()
         };
-        let page = member.executions().timeline(request).await.unwrap();
-        let page = page.into_inner();
+        let page = member.executions().timeline(request).await.unwrap().into_inner();
         for entry in page.entries {
             let cause = entry.cause.and_then(|c| c.cause);
             if let Some(v1::timeline_entry::cause::Cause::Signal(signal)) = cause {

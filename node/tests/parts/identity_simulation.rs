@@ -136,6 +136,7 @@ impl World {
         } else {
             (place..folders.len()).map(|_| self.new_address()).collect()
         };
+
         let seeds = [self.addresses(), addresses.clone()].concat();
         let copies: Vec<_> = folders[place..]
             .iter()
@@ -143,6 +144,7 @@ impl World {
             .map(|(folder, address)| self.net.start(folder.clone(), address, seeds.clone()))
             .collect();
         tokio::time::sleep(SETTLED_AFTER).await;
+
         for copy in copies {
             let admissions = self.net.admissions.lock();
             let admitted =
@@ -165,10 +167,12 @@ impl World {
         if alone {
             self.nodes.iter().for_each(|node| drop(node.kill()));
         }
+
         let seeds = &self.seeds.clone()[..self.below(2)];
         let begins =
             !matches!(self.net.found(&lost.address, seeds, 1).await, Err(Obstacle::Cluster(_)));
         assert!(alone || !begins, "{}: a second cluster was begun", self.story);
+
         if alone {
             let folder = Folder {
                 cluster: "second".into(),
@@ -183,6 +187,7 @@ impl World {
             tokio::time::sleep(SETTLED_AFTER).await;
             assert!(!second.runs(), "{}: a second cluster still runs", self.story);
         }
+
         let node = old.listed.len() as u64 + 1;
         let change = [(old.node, None), (node, Some(lost.address.clone()))];
         let folder = Folder { node, peers: Default::default(), ..old };
@@ -197,8 +202,8 @@ impl World {
 
 #[test]
 fn one_cluster_stays_whose_nodes_find_one_another_and_admit_no_copy() {
-    let seeds = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..13".into());
-    let seeds = seeds
+    let seeds = std::env::var("SOJOURN_SEEDS")
+        .unwrap_or_else(|_| "1..13".into())
         .split_once("..")
         .and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?));
     for seed in seeds.expect("SOJOURN_SEEDS is a range such as 1..2001") {

@@ -88,18 +88,21 @@ pub async fn take(
         Ok(body) => body,
         Err(rejection) => return answer::unreadable(&rejection),
     };
+
     let named = headers.get(WORKSPACE).and_then(|v| v.to_str().ok());
     let state = api.catalog.access();
     let space = match workspace(named.unwrap_or_else(|| caller.own_workspace(&state))) {
         Ok(space) => space.to_owned(),
         Err(status) => return answer::refused(StatusCode::BAD_REQUEST, status.message()),
     };
+
     let source = own_source(&state, &caller);
     let call = CallContext { caller, trace: trace_of(&headers), ..CallContext::internal() };
     let mut check = access::signals::SourceCheck::new(&api, &call, "/events");
     if let Err(status) = check.check(&api, &space, source.as_deref().unwrap_or_default()) {
         return access::routes::refusal(&status);
     }
+
     let mode = match media_type(&headers).as_str() {
         "application/cloudevents+json" => Mode::Structured,
         "application/cloudevents-batch+json" => Mode::Batch,
@@ -112,6 +115,7 @@ pub async fn take(
             return answer::refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, &text);
         }
     };
+
     let convert = |event: &RawValue| {
         let mut signal = cloud_event_from_json(event.get()).map_err(|error| error.in_body())?;
         call.add_trace(&mut signal);
@@ -126,6 +130,7 @@ pub async fn take(
         Ok(signals) => signals,
         Err((code, text)) => return answer::refused(code, &text),
     };
+
     match (Answered::of(&api, &space, signals).await, mode) {
         (Ok(answers), Mode::Batch) => answers.all(),
         (Ok(answers), Mode::Structured | Mode::Binary) => answers.one(),

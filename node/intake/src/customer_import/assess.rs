@@ -82,6 +82,7 @@ pub(super) fn opt_outs(
             SuppressionReason::Unspecified => SuppressionReason::Unsubscribed,
             reason => reason,
         };
+
         // Consent lifts only opt-outs, not bounces or complaints.
         let consent = consent.filter(|_| reason == SuppressionReason::Unsubscribed);
         if opt_out.address.is_empty() {
@@ -90,6 +91,7 @@ pub(super) fn opt_outs(
                 !is_outdated && known.and_then(consent::unsubscribed_at).is_none();
             continue;
         }
+
         let state = api.catalog.state();
         let address = match state.listed_form(space, &opt_out.address) {
             Ok(address) => address,
@@ -98,6 +100,7 @@ pub(super) fn opt_outs(
                 continue;
             }
         };
+
         let is_same = |entry: &v1::Suppression| entry.reason() == reason && entry.topic.is_empty();
         let covers = |entry: &v1::Suppression| {
             is_same(entry)
@@ -126,7 +129,9 @@ pub(super) fn list_email(row: &mut v1::ImportedCustomer) {
         .iter()
         .find(|opt_out| opt_out.address.is_empty() && !opt_out.only_if_new)
         .cloned();
-    if let (Some(email), Some(mut opt_out)) = (email, own) {
+    if let Some(email) = email
+        && let Some(mut opt_out) = own
+    {
         opt_out.address.clone_from(&email.value);
         row.opt_outs.push(opt_out);
     }
@@ -159,6 +164,7 @@ pub(super) fn assess(
     let view = shard.view();
     let now = clock::wall();
     let space = view.workspace_or_empty(workspace);
+
     let (bucket, _) = read::bucket(shard, *hash).map_err(|e| unreadable(&e))?;
     let state = customer_of(&bucket, workspace, key).filter(|state| !state.is_tombstone());
     let record = match state {
@@ -175,12 +181,14 @@ pub(super) fn assess(
         }
         None => None,
     };
+
     let known = record.as_deref();
     let rejected = |reason: String| {
         let mut result = opt_outs(api, workspace, row, known, false);
         reject(&mut result, reason);
         Ok(result)
     };
+
     if known.is_none() && was_erased(api, workspace, row) {
         // A signal could create a record, so the opt-out goes to the suppression list, which keeps
         // only a hash.
@@ -191,6 +199,7 @@ pub(super) fn assess(
         reject(&mut result, ERASED);
         return Ok(result);
     }
+
     let mut result = opt_outs(api, workspace, row, known, known.is_none());
     let mut signal = match signal_from(signal("preview", row, &result)) {
         Ok(checked) => checked.signal,
@@ -201,6 +210,7 @@ pub(super) fn assess(
     if let Some(Err(why)) = space.identity().map(|settings| settings.clean(&mut signal)) {
         return rejected(why);
     }
+
     let effect = effect(space, record.as_ref(), key, &signal, now);
     if !effect.left_out.is_empty() {
         return rejected(format!(
@@ -208,6 +218,7 @@ pub(super) fn assess(
             effect.left_out.join(", ")
         ));
     }
+
     result.set_status(match known {
         None => ImportStatus::New,
         Some(_) if effect.changes || !result.suppressed.is_empty() => ImportStatus::Changed,
@@ -217,8 +228,11 @@ pub(super) fn assess(
         let consent = api.catalog.state().consent(workspace, &effect.customer);
         result.stays_unsubscribed = consent.unsubscribed_at.is_some() && !consent.phone_only;
     }
-    let armed = effect.date_entries.into_iter();
-    result.date_entries = armed.map(|(journey, at)| v1::ArmedEntry { journey, at: at.0 }).collect();
+    result.date_entries = effect
+        .date_entries
+        .into_iter()
+        .map(|(journey, at)| v1::ArmedEntry { journey, at: at.0 })
+        .collect();
     result.running_journeys = effect.running_journeys.into_iter().collect();
     Ok(result)
 }

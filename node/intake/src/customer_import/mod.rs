@@ -63,6 +63,7 @@ impl ImportService {
             );
             return Err(errors::invalid_field("customers", text));
         }
+
         // Each signal is checked too, but by then the addresses would have been suppressed.
         if !rows.is_empty() {
             SourceCheck::new(&self.api, &call, customers::Import::PATH).check(
@@ -71,6 +72,7 @@ impl ImportService {
                 IMPORT_SOURCE,
             )?;
         }
+
         let started = clock::wall().0;
         let rows = &mut request.customers;
         if !call.forwarded {
@@ -120,6 +122,7 @@ impl ImportService {
             let lookups = Vec::from_iter(chunk.iter().map(|row| self.key_of(&call, space, row)));
             keys.extend(try_join_all(lookups).await?);
         }
+
         let mut results = vec![v1::ImportResult::default(); rows.len()];
         let mut shards: BTreeMap<u16, Vec<Located>> = BTreeMap::new();
         let mut seen = HashSet::new();
@@ -146,12 +149,14 @@ impl ImportService {
                 }
             }
         }
+
         let parts = shards
             .into_iter()
             .map(|(shard, rows)| self.ask_owner(call.of_shard(shard), shard, space, rows));
         for (index, result) in try_join_all(Vec::from_iter(parts)).await?.into_iter().flatten() {
             results[index] = result;
         }
+
         // Two rows for one customer would take turns to win, each time that the request is
         // repeated.
         for index in repeats {
@@ -160,8 +165,11 @@ impl ImportService {
             result.running_journeys.clear();
             reject(result, "an earlier row is for the same customer");
         }
+
         for ((row, key), result) in rows.iter_mut().zip(keys).zip(&results) {
-            if let (Ok(key), ImportStatus::Rejected) = (key, result.status()) {
+            if let Ok(key) = key
+                && result.status() == ImportStatus::Rejected
+            {
                 row.identifiers = vec![identifier_to(&key)];
             }
         }
@@ -178,10 +186,11 @@ impl ImportService {
         let mut given = row.identifiers.iter().take(SIGNAL_IDENTIFIERS).map(normalised);
         let first = given.next().unwrap_or_else(|| Err("there is no identifier".to_owned()));
         let view = self.api.catalog.newest();
-        let (Ok(key), Some(settings), false) = (&first, view.identity(space), call.forwarded)
-        else {
+        let Ok(key) = &first else { return Ok(first) };
+        let Some(settings) = view.identity(space).filter(|_| !call.forwarded) else {
             return Ok(first);
         };
+
         let mut all = vec![key.clone()];
         all.extend(given.flatten());
         let mut linked = match settings.route(&all) {
@@ -189,6 +198,7 @@ impl ImportService {
             Ok(None) => return Ok(first),
             Err(why) => return Ok(Err(why)),
         };
+
         for (rank, identifier) in linked.iter().enumerate() {
             // Whoever has another value of a stronger identifier is a different person, who only
             // shares this one.
@@ -218,6 +228,7 @@ impl ImportService {
         }));
         let request =
             v1::ImportCustomersRequest { workspace: space.to_owned(), customers, dry_run: true };
+
         let rows = Arc::new(rows);
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let api = self.api.clone();
@@ -229,6 +240,7 @@ impl ImportService {
                 Ok(v1::ImportCustomersResponse { results: results.collect::<Result<_, Status>>()? })
             })
         };
+
         let response =
             self.api.owners.read(&call, shard, &request, None, here, customers::Import).await?;
         Ok(rows.iter().map(|(index, ..)| *index).zip(response.results).collect())
@@ -268,6 +280,7 @@ impl ImportService {
         results: &mut [v1::ImportResult],
     ) -> Result<(), Status> {
         use v1::item_result::Result::{Error, Receipt};
+
         let mut signals = Vec::new();
         let mut sent = Vec::new();
         #[expect(clippy::disallowed_methods, reason = "simulations do not run the API")]
@@ -281,8 +294,10 @@ impl ImportService {
                 sent.push(result);
             }
         }
+
         let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals };
         let response = send_batch(&self.api, call, batch).await?;
+
         for (result, item) in sent.into_iter().zip(response.results) {
             match item.result {
                 Some(Receipt(receipt)) if result.reason.is_empty() => {

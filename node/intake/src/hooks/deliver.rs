@@ -311,18 +311,22 @@ impl Intake {
         let mut all = opt_outs::take(&mut items, &arrivals, now);
         let as_new = all.clone();
         let is_retry = self.resume(&mut all, &items, is_hashed, now);
+
         let (in_signals, separate): (Vec<_>, Vec<_>) =
-            (all.iter().cloned()).partition(|(_, one)| one.is_in_signal && admitted.is_ok());
+            all.iter().cloned().partition(|(_, one)| one.is_in_signal && admitted.is_ok());
         let mut personal = separate.clone();
         personal.retain(|(_, one)| one.channel.is_some());
         let exceeded = Vec::from_iter(items.items.iter_mut().map(|item| item.exceeded.take()));
         let mut in_signals = self.unrecorded(in_signals);
+
         let mut recorder = Recorder::new(&self.api, &self.hook);
         // These come first, so that no journey reacts to an event by writing to the same address.
         self.unrecorded(separate).record(&mut recorder).await;
         admitted?;
+
         let feedback = feedback::start(&self.api, &self.hook, &all);
         recorder.withhold(&mut items, &personal).await;
+
         match Box::pin(self.follow_people(&mut items)).await {
             Ok(moved) => arrivals.extend(moved),
             Err(status) => recorder.failure = Some(status),
@@ -343,17 +347,20 @@ impl Intake {
         }));
         let (mut delivered, first_seen) =
             self.send_events(items, may_repeat, recorder.failure.take()).await;
+
         let results = &mut delivered.results;
         for (index, event) in followed {
             if results[index].has_conflict() && recorder.failure.is_none() {
                 recorder.failure = Box::pin(self.follow_again(event)).await.err();
             }
         }
+
         in_signals.opt_outs.retain(|(index, _)| {
             let is_late = first_seen[*index].is_some_and(|at| now - at >= RETRY_WINDOW);
             !results[*index].is_settled() || (is_unsure[*index] && is_late)
         });
         in_signals.record(&mut recorder).await;
+
         // An event that only shares its ID with an earlier one is not a retry, and its opt-outs
         // take effect now.
         let backdated = as_new.into_iter().zip(&all).filter_map(|(new, (index, kept))| {
@@ -361,12 +368,14 @@ impl Intake {
         });
         let backdated = self.unrecorded(backdated.collect());
         backdated.record(&mut recorder).await;
+
         personal.retain(|(index, one)| one.address.is_some() && results[*index].is_settled());
         recorder.reapply(&personal).await;
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);
         recorder.follow(&arrivals).await;
         recorder.searching.extend(feedback.await);
+
         for (index, note) in recorder.notes {
             if !results[index].is_erased() {
                 results[index].notes.push(note);
@@ -381,6 +390,7 @@ impl Intake {
         if let Some(status) = recorder.failure {
             results.iter_mut().for_each(|result| result.defer(&status));
         }
+
         let is_incomplete = results.iter().any(|result| result.incomplete.is_some());
         let is_acknowledged = delivered.retry().is_none();
         for (_, opt_out) in &all {
@@ -407,6 +417,7 @@ impl Intake {
         let mut signals = Vec::new();
         let mut repeatable = Vec::new();
         let mut records = RecordEvents::default();
+
         for (index, item) in items.items.into_iter().enumerate() {
             let key = item.event.as_ref().ok().and_then(|e| e.signal.identifiers.first());
             let mut result = EventResult::unsent(key, item.excerpt);
@@ -438,11 +449,13 @@ impl Intake {
             }
             results.push(result);
         }
+
         if let Some(status) = unrecorded {
             results.iter_mut().for_each(|result| result.defer(&status));
             let first_seen = vec![None; results.len()];
             return (Delivered { results, is_batch }, first_seen);
         }
+
         let first_seen = self.send_all(signals, repeatable, &mut results).await;
         self.route(records, &mut results, &first_seen).await;
         (Delivered { results, is_batch }, first_seen)
@@ -495,6 +508,7 @@ impl Intake {
                 indexes.push(index);
                 chunk.push(signal);
             }
+
             let batch =
                 v1::SendBatchRequest { workspace: self.hook.workspace.clone(), signals: chunk };
             match send_batch(&self.api, CallContext::internal(), batch).await {

@@ -52,6 +52,7 @@ impl Intake {
         if !self.api.catalog.level().has(Feature::HookData) {
             return;
         }
+
         let kept = if results.iter().any(EventResult::is_erased) {
             Err("the request also has data of an erased customer".to_owned())
         } else if original.request.body.len() > BODY_BYTES {
@@ -66,6 +67,7 @@ impl Intake {
                 Err(_) => Err("the catalog did not respond in time".to_owned()),
             }
         };
+
         if let Err(why) = kept {
             for result in results.iter_mut().filter(|result| result.is_dropped()) {
                 result.message =
@@ -79,6 +81,7 @@ impl Intake {
         let id = original.id;
         let headers = &mut request.headers;
         headers.retain(|name, _| !name.ends_with("authorization"));
+
         let mut fingerprint = Xxh3::new();
         fingerprint.update(id.as_bytes());
         fingerprint.update(&request.body);
@@ -88,6 +91,7 @@ impl Intake {
         let base = &self.api.public_url;
         let path = &request.path;
         let query = &request.query;
+
         KeptEvent {
             fingerprint: fingerprint.digest(),
             at: self.arrived_at,

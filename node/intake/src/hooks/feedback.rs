@@ -102,6 +102,7 @@ pub(super) fn start(
             reports.push(report);
         }
     }
+
     let waiting = service.feedback.waiting.clone();
     let permit =
         waiting.try_acquire_many_owned(reports.len() as u32).ok().filter(|_| !reports.is_empty());
@@ -114,6 +115,7 @@ pub(super) fn start(
             service.api.closing.run_until_cancelled(recording).await
         })
     });
+
     async move {
         if let Some(task) = task
             && let Ok(Ok(Some(true))) = tokio::time::timeout(WAIT, task).await
@@ -226,6 +228,7 @@ impl Report {
             search: self.address.clone(),
             ..Default::default()
         };
+
         loop {
             let page = Box::pin(customers.list(CallContext::internal(), request.clone())).await?;
             for found in page.customers {
@@ -236,6 +239,7 @@ impl Report {
                     keys.extend(found.identifiers.first().cloned().map(identifier_from));
                 }
             }
+
             if page.next_page_token.is_empty() || keys.len() >= CANDIDATES {
                 return Ok(keys);
             }
@@ -259,9 +263,11 @@ impl Report {
             let others = BTreeSet::from_iter(self.search(api, workspace).await?);
             found.extend(self.latest_of(api, workspace, &others - &keys, is_patient).await?);
         }
+
         if let Some((named, _)) = found.iter().find(|((sent, _), _)| self.names(&sent.id)) {
             return Ok(vec![named.clone()]);
         }
+
         let all = found.iter().map(|((sent, _), _)| sent);
         if let Some(latest) = all.max_by_key(|sent| sent.time).cloned() {
             let is_copy = |sent: &MessageEvent| {
@@ -272,6 +278,7 @@ impl Report {
                 sent.id == latest.id || (!self.is_complaint && is_copy(sent))
             });
         }
+
         if !self.is_complaint && found.iter().any(|(_, is_opened)| *is_opened) {
             found.clear();
         }
@@ -313,6 +320,7 @@ impl Report {
             let events = events_of(&*api.router, workspace, &customer, call.until)
                 .await
                 .map_err(|error| unreadable(&error))?;
+
             let mut fitting = fold(events.clone());
             fitting.retain(|message| self.fits(message));
             if fitting.iter().any(|message| self.names(&message.id)) {
@@ -323,6 +331,7 @@ impl Report {
             {
                 return Err(Status::unavailable("an email to the address may just have been sent"));
             }
+
             // A report is a repeat if nothing has been sent since the previous one.
             let latest = fitting.iter().max_by_key(|message| {
                 let reported =
@@ -367,6 +376,7 @@ impl Report {
             data["hard"] = json!(true);
             data["error"] = String::from_iter(self.opt_out.note.chars().take(NOTE_CHARS)).into();
         }
+
         let Some((email, key)) = email else {
             return vec![v1::Signal {
                 id: format!("{kind}@{}", self.time / DAY.0),
@@ -377,6 +387,7 @@ impl Report {
                 ..v1::Signal::default()
             }];
         };
+
         let details = json!({ "complaint": self.is_complaint, "error": data["error"], "version": email.version });
         let mut signals = vec![v1::Signal {
             id: format!("{}.feedback.{kind}", email.id),

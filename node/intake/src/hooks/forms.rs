@@ -50,8 +50,14 @@ async fn receive(
     let request =
         Request { headers: super::receive::sender_headers(&headers), ..Request::default() };
     let wants_json = request.header("accept").starts_with("application/json");
-    let found = api.catalog.state().hooks.find(&token, clock::wall().0).cloned();
-    let found = found.map(|hook| (definition(&hook), hook));
+
+    let found = api
+        .catalog
+        .state()
+        .hooks
+        .find(&token, clock::wall().0)
+        .cloned()
+        .map(|hook| (definition(&hook), hook));
     let result = match found.filter(|(settings, _)| settings.form.is_some()) {
         None => Err(deliver::unknown(&api, StatusCode::NOT_FOUND, "this form no longer exists")),
         Some((settings, hook)) => {
@@ -61,6 +67,7 @@ async fn receive(
                 .map_err(|refusal| intake.refuse(refusal))
         }
     };
+
     let response = match result {
         Ok(page) if wants_json => {
             answer::respond(StatusCode::OK, None, json!({ "redirect": page }))
@@ -93,8 +100,10 @@ async fn submit(
         )
     })?;
     request.body = body.to_vec();
+
     let id = format!("{:032x}-{}", xxh3_128(&body), intake.arrived_at / REPEAT_PERIOD);
     let items = public_form::items(&intake.settings, &request, &id)?;
+
     let event = items.items.first().and_then(|item| item.event.as_ref().ok());
     let address = event.map_or("", |event| event.signal.identifiers[0].value.as_str());
     let limits = [
@@ -106,8 +115,9 @@ async fn submit(
         let why = "there have been too many submissions; try again later";
         return Err(Refusal::new(StatusCode::TOO_MANY_REQUESTS, Outcome::RateLimited, why));
     }
-    let delivered = Box::pin(intake.deliver(items, false)).await;
-    let delivered = delivered.inspect_err(|_| allowances.refund(&limits))?;
+
+    let delivered =
+        Box::pin(intake.deliver(items, false)).await.inspect_err(|_| allowances.refund(&limits))?;
     if let Some((_, _, why)) = delivered.retry() {
         allowances.refund(&limits);
         return Err(Refusal::unavailable(why));
@@ -115,6 +125,7 @@ async fn submit(
     if delivered.counts().contains_key(&Outcome::Duplicate) {
         allowances.refund(&limits);
     }
+
     intake.record(&delivered, StatusCode::SEE_OTHER);
     Ok(url::normalize(&form.redirect))
 }

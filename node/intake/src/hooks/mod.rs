@@ -169,9 +169,9 @@ impl HooksService {
         let space = workspace(&request.workspace)?;
         let state = self.api.catalog.state();
         let allowed = call.caller.require(&state.access, Permission::ExecutionsOverride, space);
-        let (Err(refusal), Some(hook)) = (allowed, request.hook.clone()) else {
-            return Ok(());
-        };
+        let Err(refusal) = allowed else { return Ok(()) };
+        let Some(hook) = request.hook.clone() else { return Ok(()) };
+
         let stored = state.hooks.get(space, &hook.name).map(|h| definition(h));
         blocking(move || {
             let rule = |hook: &v1::Hook| validate::mapping(hook).ok()??.merge_rule();
@@ -192,6 +192,7 @@ impl HooksService {
     ) -> Result<v1::Hook, Status> {
         let space = workspace(&request.workspace)?;
         let mut hook = validate(self, request.hook.clone()).await?;
+
         let stored = self
             .api
             .catalog
@@ -227,6 +228,7 @@ impl HooksService {
         if validate::is_general(&hook) {
             is_current.clone()?;
         }
+
         let mut warnings = Vec::from_iter(validate::audience_warning(&hook).await);
         let state = self.api.catalog.state();
         let before = state.hooks.get(space, &hook.name).map(|h| definition(h));
@@ -241,10 +243,12 @@ impl HooksService {
             let view = self.api.catalog.newest();
             warnings.extend(validate::identity_warning(key, view.identity(space)));
         }
+
         // Changing the IDs of an existing hook would make a retry count twice.
         hook.id_with_type |= before.map_or(is_current.is_ok(), |before| before.id_with_type);
         let first_generation = first_generation()?;
         sojourn_node_runtime::cluster_key::cluster_key(&self.api, call).await?;
+
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
@@ -266,11 +270,13 @@ impl HooksService {
             };
             Ok(Some(change(space, &hook.name, Some(saved))))
         };
+
         self.api
             .catalog
             .change_unviewed(by, call.left(), save)
             .await
             .map_err(errors::not_changed)?;
+
         let all = self.api.catalog.hooks();
         let (address, write_key) = all
             .get(space, &hook.name)
@@ -302,6 +308,7 @@ impl HooksService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let old_until = if request.now { 0 } else { clock::wall().0.saturating_add(OLD_WORKS) };
+
         let renew = |state: &CatalogState| {
             let all = &state.hooks;
             Ok(all.get(space, &request.name).map(|hook| {
@@ -313,11 +320,13 @@ impl HooksService {
                 change(space, &request.name, Some(hook))
             }))
         };
+
         self.api
             .catalog
             .change_unviewed(by, call.left(), renew)
             .await
             .map_err(errors::not_changed)?;
+
         let (all, hook) = self.found(space, &request.name)?;
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
         Ok(v1::RenewHookResponse { address, write_key })
@@ -355,6 +364,7 @@ impl HooksService {
     ) -> Result<v1::ListHooksResponse, Status> {
         let space = workspace(&request.workspace)?;
         let all = self.api.catalog.hooks();
+
         let mut list = v1::ListHooksResponse::default();
         for hook in all.of(space) {
             list.hooks.push(definition(hook));
@@ -364,6 +374,7 @@ impl HooksService {
                 list.activity.insert(hook.name.clone(), activity);
             }
         }
+
         if request.activity && !call.forwarded {
             let responses = every_node::forward(
                 &self.api,
@@ -390,6 +401,7 @@ impl HooksService {
     ) -> Result<v1::GetHookResponse, Status> {
         let space = workspace(&request.workspace)?;
         let (all, hook) = self.found(space, &request.name)?;
+
         let mut seen = self.deliveries.of(&hook);
         if !call.forwarded {
             let responses = every_node::forward(
@@ -408,6 +420,7 @@ impl HooksService {
         if !call.caller.may_see_quotes(&self.api.catalog.access(), space) {
             seen.deliveries.iter_mut().chain(&mut seen.failures).for_each(quotes::hide_delivery);
         }
+
         let definition = definition(&hook);
         let any_audience = validate::audience_warning(&definition).await;
         let has_generated_secret = definition.check.as_ref().is_some_and(|check| {
@@ -417,6 +430,7 @@ impl HooksService {
         });
         let old = hook.generation.checked_sub(1).filter(|_| hook.old_until > clock::wall().0);
         let (address, write_key) = self.credentials(&all, &hook, hook.generation);
+
         let view = self.api.catalog.newest();
         let key = definition.write_key.as_ref();
         let setup_warning = key
@@ -433,6 +447,7 @@ impl HooksService {
                 )
             })
         });
+
         Ok(v1::GetHookResponse {
             warnings: warning.into_iter().chain(any_audience).collect(),
             old_address: old

@@ -92,6 +92,7 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
                 (None, Ok(event)) => xxh3_64(event.signal.id.as_bytes()),
                 (None, Err(_)) => xxh3_64(item.excerpt.as_bytes()),
             };
+
             let time = opt_out.time.map_or(now, |time| time.min(now));
             if opt_out.address.is_none() && opt_out.channel == Some(EMAIL) {
                 let is_bounce = opt_out.reason == Reason::HardBounce;
@@ -111,6 +112,7 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
                     (opt_out.address, opt_out.channel) = (Some(latest.address.clone()), None);
                 }
             }
+
             opt_out.time = Some(time);
             all.push((index, opt_out));
         }
@@ -157,6 +159,7 @@ impl<'a> Recorder<'a> {
             return Vec::new();
         }
         self.list(opt_outs).await;
+
         let (mut unknown, unapplied): (Vec<&Numbered>, Vec<&Numbered>) =
             opt_outs.iter().partition(|one| one.1.awaits_search);
         let mut found = Vec::new();
@@ -176,6 +179,7 @@ impl<'a> Recorder<'a> {
             }
         }
         self.list(&found).await;
+
         let unknown = self.reuse_searches(unknown).await;
         let has_failed = self.failure.is_some();
         if sender_waits {
@@ -186,6 +190,7 @@ impl<'a> Recorder<'a> {
             self.search_until = Instant::now() + SEARCH_TIME;
         }
         let unfinished = self.search_all(&unknown, sender_waits).await;
+
         if !has_failed {
             return unfinished;
         }
@@ -257,6 +262,7 @@ impl<'a> Recorder<'a> {
                 None => self.failure = earlier,
             }
         }
+
         // One that keeps failing must not take the others' turn.
         unfinished.extend(failed);
         for (_, opt_out) in &mut unfinished {

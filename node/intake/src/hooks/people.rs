@@ -138,7 +138,8 @@ impl<'a> Follower<'a> {
     /// Whether the event predates the erasure of one of its identifiers. A merge would then bring
     /// that person back.
     fn predates_erasure(&self) -> bool {
-        let (state, address) = (self.intake.api.catalog.state(), address_of(&self.event.signal));
+        let state = self.intake.api.catalog.state();
+        let address = address_of(&self.event.signal);
         self.person.same.iter().chain(&self.person.duplicates).chain(&address).any(|id| {
             let record = RecordId::of(&self.intake.hook.workspace, id).to_string();
             state.erasures.of_record(&record).any(|erasure| erasure.at >= self.time())
@@ -150,6 +151,7 @@ impl<'a> Follower<'a> {
         if self.predates_erasure() || self.settings.is_junk(from) || self.settings.is_junk(into) {
             return Ok(());
         }
+
         let intake = self.intake;
         let signal = &self.event.signal;
         let is_duplicate = self.person.duplicates.contains(from);
@@ -164,6 +166,7 @@ impl<'a> Follower<'a> {
             occurred: signal.time,
             ..Default::default()
         };
+
         let until = CallContext::internal().until;
         let mut router = Router::new(&*intake.api.router, &intake.hook.workspace, until);
         match Box::pin(router.merge_on(self.settings, (from, into), &terms)).await {
@@ -190,10 +193,12 @@ impl<'a> Follower<'a> {
         if !self.person.is_merge() {
             return Ok(Vec::new());
         }
+
         let mut pairs = Vec::from_iter(duplicates.iter().zip(std::iter::repeat(&same[0])));
         pairs.extend(same.iter().zip(&same[1..]));
         let is_linked = self.settings.is_linkable(&id);
         let mut addresses = Vec::new();
+
         for (from, into) in pairs {
             let theirs = self.customer(from).await?;
             let ours = self.customer(into).await?;
@@ -211,13 +216,16 @@ impl<'a> Follower<'a> {
                 addresses.extend(consent::addresses(&ours, EMAIL));
             }
         }
+
         addresses.dedup();
         if !is_linked {
             self.carry(&addresses);
         }
         // These inherit an opt-out but not a bounce, which concerns only one of them.
-        let each = addresses.into_iter();
-        Ok(each.map(|address| Arrival::at(index, &id, address, i64::MAX)).collect())
+        Ok(addresses
+            .into_iter()
+            .map(|address| Arrival::at(index, &id, address, i64::MAX))
+            .collect())
     }
 
     /// Gives the event's customer the addresses of those who cannot be merged with them, so that an
@@ -247,11 +255,13 @@ impl<'a> Follower<'a> {
         let Some(address) = address.filter(|_| is_personal) else {
             return Ok(());
         };
+
         let mut ours = self.customer(&id).await?;
         let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
         let is_former_lead =
             self.person.is_lead && ours.owned().any(|one| one.name == id.name && *one != id);
         let is_weaker = !settings.keeps_key(&id, &address);
+
         if !ours.owns(&address) {
             let theirs = self.customer(&address).await?;
             let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
@@ -274,6 +284,7 @@ impl<'a> Follower<'a> {
                 ours = theirs;
             }
         }
+
         let signal = &self.event.signal;
         // A stronger application, such as a CRM, may have replaced the address that this one still
         // has.

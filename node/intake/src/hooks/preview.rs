@@ -19,14 +19,13 @@ pub(super) fn preview(
 ) -> Result<v1::PreviewHookResponse, Status> {
     let request = request(&sample);
     let hook = sample.hook.ok_or_else(|| invalid_field("hook", "it is missing"))?;
-    let items = match validate::mapping(&hook)? {
+    let mapped = match validate::mapping(&hook)? {
         Some(definition) => document_items(&hook.name, &definition, &request),
         None if hook.write_key.is_some() => segment_items(&hook, identity, &request),
         None if hook.form.is_some() => public_form::items(&hook, &request, DERIVED_ID),
         None => pointer_items(&hook, &request, DERIVED_ID),
     };
-    let items = items.map_err(|why| invalid_field("body", why.to_string()))?;
-    let items = items.items.into_iter();
+    let items = mapped.map_err(|why| invalid_field("body", why.to_string()))?.items.into_iter();
     let response =
         v1::PreviewHookResponse { events: items.map(|item| event(item, check_signal)).collect() };
     if response.encoded_len() > crate::limits::PAGE_BYTES {

@@ -51,6 +51,7 @@ async fn receive(
     if method == Method::OPTIONS {
         return cloud_events::may_send(headers).await;
     }
+
     let below = uri.path().strip_prefix("/hooks/").unwrap_or_default();
     let (token, path) = below.split_once('/').unwrap_or((below, ""));
     let found = api.catalog.state().hooks.find(token, clock::wall().0).cloned();
@@ -60,6 +61,7 @@ async fn receive(
     else {
         return deliver::unknown(&api, StatusCode::NOT_FOUND, "there is no such hook").response();
     };
+
     let mut intake = Intake::new(api, hook, settings);
     let target = uri.path_and_query().map_or("", |target| target.as_str());
     let request = Request {
@@ -70,6 +72,7 @@ async fn receive(
         headers: sender_headers(&headers),
         body: Vec::new(),
     };
+
     let (items, original, answer) = match handle(&mut intake, request, body).await {
         Err(refusal) => return intake.refuse(refusal).response(),
         Ok(Handled::Handshake(reply)) => {
@@ -78,6 +81,7 @@ async fn receive(
         }
         Ok(Handled::Events { items, original, answer }) => (items, original, answer),
     };
+
     // The notice of a deletion must leave no personal data behind.
     let is_deletion = |item: &Item| item.opt_outs.iter().any(|o| o.reason == Reason::Deleted);
     let may_keep = !items.items.iter().any(is_deletion);
@@ -88,6 +92,7 @@ async fn receive(
     if may_keep {
         intake.keep_dropped(*original, &mut delivered).await;
     }
+
     // The senders of such hooks have always been told that a single event does not fit the mapping.
     let reports_invalid = intake.settings.document.is_empty() && intake.settings.each.is_none();
     let response = match answer {
@@ -118,6 +123,7 @@ async fn handle(
         let why = answer::why_unreadable(&rejection);
         Refusal::new(rejection.status(), Outcome::Unreadable, why)
     })?;
+
     let api = intake.api.clone();
     let hook = intake.hook.clone();
     let document = intake.settings.document.clone();
@@ -132,6 +138,7 @@ async fn handle(
         Ok((request, Some(definition.map_err(Refusal::unavailable)?)))
     })
     .await?;
+
     match parsed {
         Some(definition) => with_document(intake, request, definition).await,
         None => with_pointers(intake, request).await,
@@ -163,6 +170,7 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
     let content =
         if request.body.is_empty() { request.query.as_bytes() } else { request.body.as_slice() };
     intake.keep_body(content);
+
     let accepts = ["POST", "PUT", "PATCH", "DELETE"].contains(&request.method.as_str());
     if request.is_probe(accepts) {
         return Ok(probe());
@@ -170,6 +178,7 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
     if !accepts {
         return Err(wrong_method(&request));
     }
+
     if let Some(check) = &intake.settings.check {
         // These signatures cover only the body, so they say nothing about a query.
         if request.body.is_empty() {
@@ -180,6 +189,7 @@ async fn with_pointers(intake: &mut Intake, request: Request) -> Result<Handled,
         verify::check(check, secret, &generated, &request).map_err(Refusal::unauthorized)?;
         intake.is_verified = true;
     }
+
     let (id, is_hashed) = if intake.settings.no_id {
         (intake.unique_id(), false)
     } else {
@@ -207,17 +217,17 @@ async fn with_document(
     if !carries_secret {
         intake.keep_body(&request.body);
     }
+
     // The permit bounds the memory of decoded bodies, so it is held until the scope is dropped.
     let permit = deliver::permit(&intake.api).await?;
     let parts = [request.path.as_bytes(), request.query.as_bytes(), &request.body];
     let (id, is_hashed) = request_id(&request, &parts);
-    let (request, scope) = deliver::blocking(move || {
+    let (mut request, mut scope) = deliver::blocking(move || {
         let scope = Scope::of(&request)?;
         Ok((request, scope))
     })
     .await?;
-    let mut request = request;
-    let mut scope = scope;
+
     if let Some(reply) = definition.handshake(&scope) {
         return Ok(Handled::Handshake(reply));
     }
@@ -228,6 +238,7 @@ async fn with_document(
     if !accepts {
         return Err(wrong_method(&request));
     }
+
     if let Some(verify) = verify {
         let proof = verify.proof(&scope).map_err(Refusal::unauthorized)?;
         request.remove_credentials(&proof.given);
@@ -243,6 +254,7 @@ async fn with_document(
         }
         intake.is_verified = true;
     }
+
     let name = intake.settings.name.clone();
     let answer = definition.answer.clone();
     deliver::blocking(move || {

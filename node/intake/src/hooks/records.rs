@@ -96,11 +96,13 @@ impl RecordEvents {
                 links: event.links.clone(),
             });
         }
+
         let Some(about) = &event.about else { return };
         let mut dated = event.clone();
         dated.date(arrived_at);
         let checked = check_unaddressed(about.signal(&dated.signal), check_signal);
         let is_copy = !event.signal.identifiers.is_empty();
+
         self.unrouted.push(Unrouted {
             index,
             is_copy,
@@ -146,6 +148,7 @@ impl Intake {
                 results[one.index].defer(&status);
             }
         }
+
         let mut places = Vec::new();
         let mut events = Vec::new();
         // The sender will repeat the request, and a link that is still missing could change where
@@ -163,6 +166,7 @@ impl Intake {
                 Err(why) => (result.outcome, result.message) = (Outcome::Invalid, why),
             }
         }
+
         let mut places = places.into_iter();
         while !events.is_empty() {
             let part = take_part(&mut events, |(event, _)| event.encoded_len());
@@ -196,6 +200,7 @@ impl Intake {
                 Some(customer) if result.has_arrived() => Some(customer),
                 _ => continue,
             };
+
             let arrived_at = first_seen[one.index].unwrap_or(i64::MAX).min(self.arrived_at);
             let time = one.time.map_or(arrived_at, |time| time.min(arrived_at));
             records.extend(one.links.iter().map(|link| HookRecord {
@@ -247,6 +252,7 @@ impl Intake {
         let mut counts = Vec::new();
         let mut repeatable = Vec::new();
         let mut given = Vec::new();
+
         for (index, (event, links)) in events.iter().enumerate() {
             let before = signals.len();
             let gives = event.gives.iter().filter(|_| !links.is_empty());
@@ -255,10 +261,10 @@ impl Intake {
                 links: links.clone(),
                 touched_at: 0,
             }));
+
             for link in links {
-                let (Some(customer), Some(signal)) = (&link.customer, &event.signal) else {
-                    continue;
-                };
+                let Some(customer) = &link.customer else { continue };
+                let Some(signal) = &event.signal else { continue };
                 let mut signal = signal.clone();
                 signal.identifiers = vec![customer.clone()];
                 signal.unless_erased_since = Some(link.time);
@@ -270,12 +276,14 @@ impl Intake {
             }
             counts.push(signals.len() - before);
         }
+
         self.send_all(signals, repeatable, &mut sent).await;
         if !sent.iter().any(EventResult::asks_for_retry)
             && let Err(status) = self.store_links(given).await
         {
             sent.iter_mut().for_each(|result| result.defer(&status));
         }
+
         let mut sent = sent.into_iter();
         let each = events.iter().zip(counts).map(|((event, links), count)| {
             let mut result = match sent.by_ref().take(count).max_by_key(EventResult::weight) {

@@ -17,6 +17,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         feedback: Default::default(),
         search_time: Duration::from_millis(registry.config.limits.hook_search_ms.into()),
     };
+
     rpcs!(registry, service.clone() => hooks {
         Put => HooksService::put, Receiver, SignalsDefine;
         Preview => HooksService::preview, Receiver, SignalsDefine;
@@ -30,8 +31,10 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         Replay => dropped::replay, CatalogOwner, SignalsDefine, needs HookData;
         Discard => dropped::discard, CatalogOwner, SignalsDefine, needs HookData;
     });
+
     let routing = records::peer_service(&service);
     registry.peer_services.add_service(routing);
+
     // A hook's URL contains its secret.
     let rule = ("/hooks/*", Rule::Public);
     registry.add_routes(Audience::Programs, rule, receive::routes(service.clone()));
@@ -48,12 +51,14 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
 
     registry.add_job(Job::restartable("hook_opt_outs", &service, opt_outs::retry_backlog));
     registry.add_job(Job::restartable("hook_waiting_events", &service, records::deliver_waiting));
+
     let deliveries = service.deliveries.clone();
     let searched = service.searched.clone();
     registry.caches.add(move |workspace| {
         deliveries.erase(workspace);
         searched.erase(workspace);
     });
+
     let measured = service.clone();
     registry.add_metrics(move |scrape| metrics::collect(scrape, &measured));
     service

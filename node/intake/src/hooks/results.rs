@@ -176,6 +176,7 @@ impl EventResult {
             }
             _ => None,
         };
+
         let reply = answer::item(result);
         self.outcome = outcome.unwrap_or(match reply.code {
             StatusCode::UNPROCESSABLE_ENTITY => Outcome::Invalid,
@@ -186,6 +187,7 @@ impl EventResult {
             _ => reply.summary().to_owned(),
         };
         self.reply = Some(reply);
+
         if self.is_erased() {
             // Recent deliveries would otherwise show the erased customer again.
             self.customer.clear();

@@ -87,8 +87,7 @@ async fn preflight(State(api): State<HooksService>, headers: HeaderMap) -> Respo
 }
 
 fn failure(status: StatusCode, retry_after: Option<u64>, message: &str) -> Response {
-    let code = status.canonical_reason().unwrap_or_default();
-    let code = code.to_ascii_lowercase().replace(' ', "_");
+    let code = status.canonical_reason().unwrap_or_default().to_ascii_lowercase().replace(' ', "_");
     let body = json!({ "success": false, "code": code, "message": message });
     answer::respond(status, retry_after, body)
 }
@@ -103,8 +102,13 @@ fn refused(refusal: &Refusal) -> Response {
 }
 
 fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
-    let found = api.catalog.state().hooks.find(key, clock::wall().0).cloned();
-    let found = found.map(|hook| (definition(&hook), hook));
+    let found = api
+        .catalog
+        .state()
+        .hooks
+        .find(key, clock::wall().0)
+        .cloned()
+        .map(|hook| (definition(&hook), hook));
     match found.filter(|(settings, _)| settings.write_key.is_some()) {
         Some((settings, hook)) => {
             let intake = Intake::new(api.clone(), hook, settings);
@@ -128,7 +132,8 @@ fn check_origin(intake: &Intake, headers: &HeaderMap) -> Result<(), Refusal> {
     let Some(origin) = text(headers, &header::ORIGIN) else {
         return Ok(());
     };
-    let (state, workspace) = (intake.api.catalog.state(), &intake.hook.workspace);
+    let state = intake.api.catalog.state();
+    let workspace = &intake.hook.workspace;
     let why = if !is_browser_key(intake) {
         "a server key must not be used in a browser; create a browser key, and renew this one"
             .to_owned()
@@ -237,6 +242,7 @@ async fn read(
         };
         Refusal::new(rejection.status(), Outcome::Unreadable, why)
     });
+
     let shared = api.clone();
     let headers = headers.clone();
     decode(api, move || {
@@ -245,13 +251,16 @@ async fn read(
             Some(Ok(intake)) => intake.refuse(refusal),
             _ => refusal,
         };
+
         let encoding = text(&headers, &header::CONTENT_ENCODING).unwrap_or_default();
         let body =
             body.and_then(|body| Ok(decompress(encoding, &body, limit)?)).map_err(unreadable)?;
         let envelope = Envelope::parse(&body).map_err(|error| unreadable(error.into()))?;
+
         let key = key.as_deref().or(envelope.write_key.as_deref());
         let mut intake = find(api, key.unwrap_or_default())?;
         intake.keep_body(&body);
+
         let view = api.catalog.newest();
         let source = Source {
             hook: &intake.settings,

@@ -54,6 +54,7 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
         "hook.rate",
         "expected a number of signals per second, or 0 for the default",
     )?;
+
     let pointers = [&hook.type_at, &hook.id_at, &hook.time_at, &hook.data_at];
     let has_pointers = pointers.iter().any(|at| !at.is_empty())
         || !(hook.customer.is_empty() && hook.attributes.is_empty() && hook.id_parts.is_empty())
@@ -82,6 +83,7 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
     if hook.document.is_empty() {
         return pointer_hook(hook).map(|()| None);
     }
+
     let has_header = hook.check.as_ref().is_some_and(|c| !c.header.is_empty());
     ensure(
         !has_pointers && hook.r#type.is_empty() && !has_header,
@@ -90,6 +92,7 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
     )?;
     let definition =
         Definition::parse(&hook.document).map_err(|why| invalid_field("hook.document", why))?;
+
     if let Some(url) = definition.verify.as_ref().and_then(|v| v.jwks.as_ref()) {
         key_set_url(url)
             .map_err(|why| invalid_field("hook.document", format!("verify.jwks: {why}")))?;
@@ -178,6 +181,7 @@ fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
             "signal types that start with `{application}` are reserved; choose another prefix"
         ),
     )?;
+
     let [user, anonymous] = identifier_names(key);
     for name in [user, anonymous] {
         Identifier::new(name, "x").map_err(|why| invalid_field("hook.write_key", why))?;
@@ -187,6 +191,7 @@ fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
         "hook.write_key",
         "userId and anonymousId need different identifiers",
     )?;
+
     ensure(
         key.traits.len() <= ATTRIBUTES && (key.browser || key.traits.is_empty()),
         "hook.write_key.traits",
@@ -216,6 +221,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
         "hook.type",
         "expected letters, digits, _, . and -",
     )?;
+
     ensure(
         (1..=SIGNAL_IDENTIFIERS).contains(&hook.customer.len()),
         "hook.customer",
@@ -226,6 +232,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
         let text = format!("{:?} is not a valid name", wrong.name);
         return Err(invalid_field("hook.customer", text));
     }
+
     let is_header = |part: &&String| {
         let name = part.strip_prefix("header:");
         name.is_some_and(|name| name.parse::<http::HeaderName>().is_ok())
@@ -240,6 +247,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
             format!("{wrong:?} is not a valid JSON pointer: expected one such as /data/email");
         return Err(invalid_field("hook", text));
     }
+
     ensure(
         hook.id_parts.len() <= ID_PARTS && hook.id_parts.iter().all(|part| !part.is_empty()),
         "hook.id_parts",
@@ -254,6 +262,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
         sojourn_journey::data::reading::zone_or_offset(&hook.time_zone)
             .map_err(|why| invalid_field("hook.time_zone", why))?;
     }
+
     match hook.check.as_ref().filter(|check| !check.header.is_empty()) {
         None => Ok(()),
         Some(check) => {

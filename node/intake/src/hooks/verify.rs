@@ -74,6 +74,7 @@ pub(super) fn check(
             Err(format!("the signature in {} is missing or wrong", check.header))
         };
     }
+
     let Ok(at) = standard_header(request, "timestamp").parse::<i64>() else {
         return Err("webhook-timestamp is missing, expected seconds since 1970".to_owned());
     };
@@ -81,6 +82,7 @@ pub(super) fn check(
     if off.unsigned_abs() > TOLERANCE {
         return Err(format!("webhook-timestamp is off by {off} s: expected at most {TOLERANCE}"));
     }
+
     let secret = secret.as_deref().unwrap_or(generated);
     let [id, given] = ["id", "signature"].map(|name| standard_header(request, name));
     if is_signed(secret, id, at, &request.body, given)? {
@@ -107,6 +109,7 @@ pub(super) async fn proof(
             verify.tolerance / 1_000_000
         )));
     }
+
     let fetcher = fetch::Fetcher { api, workspace };
     let token = proof.given.first().map_or("", String::as_str);
     if let Some(url) = &verify.jwks {
@@ -116,6 +119,7 @@ pub(super) async fn proof(
     if verify.by == Algorithm::Sns {
         return sns::verify(fetcher, &verify.topics, &proof.signed).await;
     }
+
     let check = hook.check.clone().unwrap_or_default();
     let secret = named_secret(api, workspace, &check)?.unwrap_or_default();
     let mut secrets = secret_lines(&secret);
@@ -123,6 +127,7 @@ pub(super) async fn proof(
     if secrets.is_empty() {
         return Err(Refusal::unavailable("the hook's secret is empty"));
     }
+
     let signatures = || proof.given.iter().flat_map(|given| decodings(given));
     let is_mac = |algorithm: hmac::Algorithm| {
         let covers = |signed: &[u8]| {
@@ -134,25 +139,18 @@ pub(super) async fn proof(
         covers(&proof.signed)
             || with_other_port(&proof.signed, &api.public_url).is_some_and(|signed| covers(&signed))
     };
-    let is_signed_by = |kind: Kind, algorithms: &[&'static dyn VerificationAlgorithm]| {
-        let keys = public_key::parse(&secret, kind);
-        if keys.is_empty() {
-            let why = format!("the hook's secret is not {}", kind.describe());
-            return Err(Refusal::unavailable(why));
-        }
-        Ok(keys.iter().take(SECRETS).any(|key| {
-            algorithms.iter().any(|algorithm| {
-                let key = UnparsedPublicKey::new(*algorithm, key);
-                signatures().any(|given| key.verify(&proof.signed, &given).is_ok())
-            })
-        }))
+
+    let is_signed_by = |kind, algorithms: &[&'static dyn VerificationAlgorithm]| {
+        is_signed_with_public_key(proof, &secret, kind, algorithms)
     };
+
     let is_secret = |given: &[u8]| {
         // Digests have the same length, so the comparison reveals nothing about the secret's.
         let given = Sha256::digest(given);
         let mut expected = secrets.iter().map(|one| Sha256::digest(one.as_bytes()));
         expected.any(|expected| bool::from(given[..].ct_eq(&expected[..])))
     };
+
     let is_valid = match verify.by {
         Algorithm::Jwt => {
             jwt::verify(fetcher, token, jwt::Keys::Shared(&secrets), &verify.claims, now).await?;
@@ -188,6 +186,30 @@ pub(super) async fn proof(
             "the signature does not match; check the secret and, if the sender signs the URL, listen.public_url",
         ))
     }
+}
+
+/// Whether one of the public keys in `secret` verifies one of the request's signatures.
+fn is_signed_with_public_key(
+    proof: &Proof,
+    secret: &str,
+    kind: Kind,
+    algorithms: &[&'static dyn VerificationAlgorithm],
+) -> Result<bool, Refusal> {
+    let keys = public_key::parse(secret, kind);
+    if keys.is_empty() {
+        let why = format!("the hook's secret is not {}", kind.describe());
+        return Err(Refusal::unavailable(why));
+    }
+    Ok(keys.iter().take(SECRETS).any(|key| {
+        algorithms.iter().any(|algorithm| {
+            let key = UnparsedPublicKey::new(*algorithm, key);
+            proof
+                .given
+                .iter()
+                .flat_map(|given| decodings(given))
+                .any(|given| key.verify(&proof.signed, &given).is_ok())
+        })
+    }))
 }
 
 /// Signed text that starts with the public URL, with the port removed or the default one added.

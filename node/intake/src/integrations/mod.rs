@@ -136,6 +136,7 @@ impl IntegrationsService {
         if hook {
             self.may_change_hooks(call, space)?;
         }
+
         if endpoint && self.endpoint(space, name).is_some() {
             let request = v1::DeleteEndpointRequest {
                 workspace: space.to_owned(),
@@ -144,6 +145,7 @@ impl IntegrationsService {
             };
             JourneysService::from(self.api.clone()).delete_endpoint(call, &request).await?;
         }
+
         if hook {
             let request = v1::DeleteHookRequest {
                 workspace: space.to_owned(),
@@ -164,6 +166,7 @@ impl IntegrationsService {
         let incoming = hook.is_some();
         let outgoing = endpoint.is_some();
         let overrides = self.overrides(space, name, record.clone()).await?;
+
         let endpoint = endpoint.unwrap_or_default();
         let mut credentials = endpoint.credentials;
         let rate = hook.as_ref().map_or(0.0, |hook| hook.rate);
@@ -175,6 +178,7 @@ impl IntegrationsService {
             env: check.secret_env,
             file: check.secret_file,
         }));
+
         let outdated = record.is_outdated(&self.api);
         let files = record.files;
         let custom_files = record.custom.then(|| v1::PresetFiles {
@@ -183,6 +187,7 @@ impl IntegrationsService {
             hook: files.hook.clone(),
             signals: files.signals.clone(),
         });
+
         let preset = blocking(move || describe::preset(&Preset::parse(files)?)).await?;
         // One preset that this release cannot read must not hide the other integrations.
         let preset = preset.unwrap_or_else(|why| v1::Preset {
@@ -190,6 +195,7 @@ impl IntegrationsService {
             description: format!("This preset cannot be read: {why}"),
             ..Default::default()
         });
+
         Ok(v1::Integration {
             name: name.clone(),
             preset: Some(v1::Preset { name: record.preset, custom: record.custom, ..preset }),

@@ -23,6 +23,7 @@ pub(super) fn find(
         let generated = values.as_ref().and_then(|values| values.fill(file).ok());
         generated.is_some_and(|generated| generated != stored)
     };
+
     let hook = hook.filter(|hook| record.incoming && differs(&hook.document, &record.files.hook));
     let endpoint = endpoint.filter(|_| record.outgoing).map(|mut endpoint| {
         if !differs(&endpoint.url, "${url}") {
@@ -44,6 +45,7 @@ pub(super) fn find(
         }
         v1::Endpoint { name: String::new(), put_at: 0, disabled: None, ..endpoint }
     });
+
     v1::IntegrationOverrides {
         hook: hook.map(|hook| v1::Hook { name: String::new(), rate: 0.0, ..hook }),
         endpoint: endpoint.filter(|endpoint| *endpoint != v1::Endpoint::default()),

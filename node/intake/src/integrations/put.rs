@@ -35,6 +35,7 @@ fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Resu
         );
         return Err(with_reason(Code::FailedPrecondition, "refused", why));
     }
+
     if let Some(files) = request.files.clone() {
         record.files = [files.preset, files.endpoint, files.hook, files.signals].into();
         record.custom = true;
@@ -46,10 +47,12 @@ fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Resu
             errors::invalid_field("preset", why)
         })?;
     }
+
     record.preset = preset;
     record.settings.extend(request.settings.clone());
     record.settings.retain(|_, value| !value.is_empty());
     record.url = request.url.clone().unwrap_or(record.url);
+
     let (incoming, outgoing) = match (request.parts(), before) {
         (IntegrationParts::Unspecified, Some(before)) => (before.incoming, before.outgoing),
         (IntegrationParts::Unspecified | IntegrationParts::All, _) => (true, true),
@@ -65,6 +68,7 @@ fn updated(before: Option<&Record>, request: &v1::PutIntegrationRequest) -> Resu
             format!("the preset {} has no {part}", record.preset),
         ));
     }
+
     if !record.incoming && request.rate.is_some() {
         let why = "it limits the hook, but this integration has none; limit outgoing calls with `sojourn endpoint put --rate`";
         return Err(errors::invalid_field("rate", why));
@@ -84,6 +88,7 @@ fn check_credentials(
     };
     let needed: Vec<_> = preset.credentials.iter().filter(is_wanted).collect();
     let names: Vec<&str> = needed.iter().map(|c| c.name.as_str()).collect();
+
     let mut problems = Vec::new();
     for one in given.iter().take(names.len() + 1) {
         let name: String = one.name.chars().take(64).collect();
@@ -95,6 +100,7 @@ fn check_credentials(
             problems.push(format!("`{name}` needs exactly one file or environment variable"));
         }
     }
+
     for v1::PresetCredential { name, description, incoming } in needed {
         if given.iter().any(|one| one.name == *name) || is_stored(name) {
             continue;
@@ -112,6 +118,7 @@ fn check_credentials(
             .to_owned(),
         );
     }
+
     if problems.is_empty() {
         Ok(())
     } else {
@@ -186,12 +193,13 @@ fn new_hook(
             ..Default::default()
         },
     };
-    let mut given = request.credentials.iter();
-    if let Some(given) = given.find(|c| c.name == WEBHOOK_SECRET) {
+
+    if let Some(given) = request.credentials.iter().find(|c| c.name == WEBHOOK_SECRET) {
         let check = hook.check.get_or_insert_default();
         check.secret_env.clone_from(&given.env);
         check.secret_file.clone_from(&given.file);
     }
+
     hook.name.clone_from(&request.name);
     hook.rate = request.rate.unwrap_or(stored.rate);
     Ok(hook)
@@ -207,12 +215,14 @@ impl IntegrationsService {
         let name = request.name.as_str();
         let by = actor(&request.actor)?;
         Identifier::new(name, "x").map_err(|why| errors::invalid_field("name", why))?;
+
         let before = self.saved(space, name).map(|saved| Record::of(&saved));
         let mut record = updated(before.as_ref(), request)?;
         if !record.custom {
             super::outdated::adapt(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
+
         let hook = self.hook(space, name);
         let endpoint = self.endpoint(space, name);
         for (what, is_taken) in [
@@ -233,8 +243,9 @@ impl IntegrationsService {
         };
         edited.hook.take_if(|_| !record.incoming);
         edited.endpoint.take_if(|_| !record.outgoing);
-        if let (None, Some(_), Some(endpoint)) =
-            (&request.overrides, &request.url, &mut edited.endpoint)
+        if request.overrides.is_none()
+            && request.url.is_some()
+            && let Some(endpoint) = &mut edited.endpoint
         {
             endpoint.url.clear();
         }
@@ -251,6 +262,7 @@ impl IntegrationsService {
         let is_declared = |name: &String| described.settings.iter().any(|s| s.name == *name);
         record.settings.retain(|name, _| is_declared(name) || request.settings.contains_key(name));
         let values = preset.values(&record.settings, &record.url).map_err(invalid_setting)?;
+
         // An edited part may need other credentials than the preset, and is checked when it is
         // saved.
         let has_own_definition = edited.endpoint.iter().any(|e| !e.definition.is_empty());
@@ -272,6 +284,7 @@ impl IntegrationsService {
             put_endpoint.endpoint = Some(endpoint);
             prepare(&self.api, call, space, put_endpoint.endpoint.clone()).await?;
         }
+
         let hooks = &self.hooks;
         let mut put_hook =
             v1::PutHookRequest { workspace: space.to_owned(), actor: by.to_owned(), hook: None };
@@ -298,6 +311,7 @@ impl IntegrationsService {
             };
             self.store(call, (space, name), by, Some(&claim)).await?;
         }
+
         let mut response = v1::PutIntegrationResponse::default();
         if record.outgoing {
             let journeys = JourneysService::from(self.api.clone());
@@ -314,8 +328,27 @@ impl IntegrationsService {
         if !is_new {
             self.store(call, (space, name), by, Some(&record)).await?;
         }
+
         let saved = self.saved(space, name).unwrap_or_default();
         let integration = self.describe(&saved).await?;
+        self.warn_of_unreadable_secrets(space, &integration, &mut response);
+        response.warnings.extend(kept);
+        if integration.outdated {
+            response.warnings.push(format!(
+                "parts of this preset, such as opt-out rules, need feature level 9; run `sojourn cluster upgrade --finish`, then \
+                 `sojourn integration add {name}`"
+            ));
+        }
+        response.integration = Some(integration);
+        Ok(response)
+    }
+
+    fn warn_of_unreadable_secrets(
+        &self,
+        space: &str,
+        integration: &v1::Integration,
+        response: &mut v1::PutIntegrationResponse,
+    ) {
         let secret = integration.credentials.iter().find(|c| c.name == WEBHOOK_SECRET);
         let secrets = self.api.catalog.secrets(space);
         if let Some(why) = secret.and_then(|secret| secrets.credential(secret).err()) {
@@ -323,6 +356,7 @@ impl IntegrationsService {
                 .warnings
                 .push(format!("{why}; webhooks will be refused until every node can read it"));
         }
+
         let state = self.api.catalog.state();
         let unset = integration
             .credentials
@@ -333,14 +367,5 @@ impl IntegrationsService {
             let quoting = response.warnings.iter().filter(|text| text.contains(&why));
             response.secret_warnings.extend(quoting.cloned());
         }
-        response.warnings.extend(kept);
-        if integration.outdated {
-            response.warnings.push(format!(
-                "parts of this preset, such as opt-out rules, need feature level 9; run `sojourn cluster upgrade --finish`, then \
-                 `sojourn integration add {name}`"
-            ));
-        }
-        response.integration = Some(integration);
-        Ok(response)
     }
 }

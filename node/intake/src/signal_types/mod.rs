@@ -35,6 +35,7 @@ impl SignalTypesService {
         let missing_nodes = sync::pull(&self.api.membership, PEER_WAIT.min(call.left() / 2)).await;
         let mut response = self.api.shards.signal_types.types(space);
         response.missing_nodes = missing_nodes;
+
         let journeys = self.live_journeys(space);
         let types = &mut response.types;
         for kind in journeys
@@ -47,6 +48,7 @@ impl SignalTypesService {
                 types.insert(index, awaited);
             }
         }
+
         types.retain(|seen| request.r#type.is_empty() || seen.r#type == request.r#type);
         for seen in types {
             let users = journeys.iter().filter(|j| j.names(&seen.r#type));

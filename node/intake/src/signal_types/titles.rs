@@ -59,11 +59,13 @@ pub(crate) async fn put(
 ) -> Result<v1::PutTitlesResponse, Status> {
     let space = workspace(&request.workspace)?;
     validate(&request.titles)?;
+
     let mut changed = 0;
     let applied = api.catalog.change_unviewed(actor(&request.actor)?, call.left(), |state| {
         let titles = &state.titles;
         let new = changes(titles, space, request);
         changed = u32::try_from(new.len()).unwrap_or(u32::MAX);
+
         let types: BTreeSet<&str> = titles
             .of(space)
             .map(|(kind, _)| kind)
@@ -78,6 +80,7 @@ pub(crate) async fn put(
         }
         Ok((!new.is_empty()).then_some(Change::Titles(TitlesChange { titles: new })))
     });
+
     applied.await.map_err(errors::not_changed)?;
     Ok(v1::PutTitlesResponse { changed })
 }

@@ -82,14 +82,16 @@ impl Answered {
                 }
             });
         }
+
         let batch = v1::SendBatchRequest { workspace: space.to_owned(), signals: valid };
         let sent = send_batch(api, CallContext::internal(), batch)
             .await
-            .map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()));
-        let mut sent = sent?.results.into_iter();
+            .map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()))?;
+        let mut results = sent.results.into_iter();
+
         let answers = answers.into_iter().map(|invalid| {
             // there are as many results as signals
-            invalid.unwrap_or_else(|| item(sent.next().unwrap_or_default()))
+            invalid.unwrap_or_else(|| item(results.next().unwrap_or_default()))
         });
         Ok(Answered(answers.collect()))
     }

@@ -31,6 +31,7 @@ use tonic::{Code, Status, Streaming};
 
 service!(SignalsService);
 
+type AckSender = mpsc::Sender<Result<Encoded<v1::StreamResponse>, Status>>;
 type AckStream = Pin<Box<dyn Stream<Item = Result<Encoded<v1::StreamResponse>, Status>> + Send>>;
 
 /// Waits for room in a stream's window. Returns `None` if the stream or the node closes first.
@@ -77,15 +78,18 @@ impl SignalsService {
         if let Some(signal) = &mut signal {
             call.add_trace(signal);
         }
+
         let mut access = SourceCheck::new(&self.api, &call, signals::Send::PATH);
         let (customer, input) = prepare(&self.api, &mut access, &workspace, signal)
             .inspect_err(|_| self.api.metrics.invalid())?;
+
         let shard = self.api.shards.of(customer.hash);
         let reply = match admit_one(&self.api, &call, &customer.workspace, &input) {
             Ok(()) => self.api.send(customer, input, &call).await,
             Err(reply) => reply,
         };
         count(&self.api.metrics, &call, &reply);
+
         match reply {
             Reply::Receipt(receipt) => Ok(v1::SendResponse { receipt: Some(receipt) }),
             // A status can name the owner in its details, whereas a batch item has only its
@@ -117,110 +121,160 @@ impl SignalsService {
     pub(crate) async fn stream<R: Rpc + 'static>(
         &self,
         opened: CallContext,
-        mut incoming: Streaming<v1::StreamRequest>,
+        incoming: Streaming<v1::StreamRequest>,
     ) -> Result<AckStream, Status> {
-        let operation = R::PATH;
         let own_workspace = opened.caller.own_workspace(&self.api.catalog.access()).to_owned();
-        let (answers_tx, mut replies) = mpsc::unbounded_channel();
-        let (acks_tx, acks) = mpsc::channel::<Result<Encoded<v1::StreamResponse>, Status>>(16);
-        let api = self.api.clone();
+        let (replies_tx, replies) = mpsc::unbounded_channel();
+        let (acks_tx, acks) = mpsc::channel(16);
+
         // A forwarding node uses one stream for all shards, and one stalled shard must not fill it.
-        let (places, most_bytes) = if opened.forwarded {
+        let (max_signals, max_bytes) = if opened.forwarded {
             (limits::IN_FLIGHT_HOP, limits::HOP_BYTES)
         } else {
             (limits::STREAM_WINDOW, limits::STREAM_BYTES)
         };
-        let window = Arc::new(Semaphore::new(places));
-        let bytes = Arc::new(Semaphore::new(most_bytes));
-        let reader_window = window.clone();
-        let reader_acks = acks_tx.clone();
-        tokio::spawn(async move {
-            let closing = &api.closing;
-            let mut access = SourceCheck::new(&api, &opened, operation);
-            // Refused consent will be sent again, and would lift an opt-out that had overtaken it.
-            let mut refused_consent = false;
-            while let Some(Some(next)) = closing.run_until_cancelled(incoming.next()).await {
-                // Nothing else yields while signals are buffered and the window has room.
-                tokio::task::coop::consume_budget().await;
-                let mut request = match next {
-                    Ok(request) => request,
-                    Err(status) => {
-                        // The request stream is broken, but the signals already accepted still get
-                        // responses.
-                        let _ = reader_acks.send(Err(status)).await;
-                        return;
-                    }
-                };
-                // Apply backpressure once the client's window is full.
-                let Some(place) = take_room(&api, &reader_window, 1).await else {
-                    return;
-                };
-                place.forget();
-                // A signal larger than the window waits until the window is empty.
-                let room = request.signal.len().min(most_bytes) as u32;
-                let Some(room) = take_room(&api, &bytes, room).await else {
-                    return;
-                };
-                if request.workspace.is_empty() {
-                    request.workspace.clone_from(&own_workspace);
-                }
-                let number = request.number;
-                let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
-                let mut prepared = decoded.and_then(|signal| {
-                    prepare(&api, &mut access, &request.workspace, Some(signal))
-                });
-                if opened.forwarded {
-                    prepared = prepared.and_then(|signal| peer::routed(signal, request.signal));
-                }
-                match prepared {
-                    Ok((customer, input)) => {
-                        let call = opened.renewed(Instant::now());
-                        let responder = responder(&api, call, number, room, answers_tx.clone());
-                        let admitted = if refused_consent {
-                            admit(&api, &call, &customer.workspace, 1)
-                        } else {
-                            admit_one(&api, &call, &customer.workspace, &input)
-                        };
-                        if let (Err(_), Input::Signal { signal, .. }) = (&admitted, &input) {
-                            refused_consent |= signal.kind == SUBSCRIBED_SIGNAL;
-                        }
-                        match admitted {
-                            Ok(()) => submit_in_turn(&api, customer, input, responder, &call).await,
-                            Err(reply) => responder.give(reply),
-                        }
-                    }
-                    // The client may have new credentials, so let it send this signal again on a
-                    // new stream.
-                    Err(status) if status.code() == Code::Unauthenticated => {
-                        let _ = reader_acks.send(Err(status)).await;
-                        return;
-                    }
-                    Err(status) => {
-                        api.metrics.invalid();
-                        let result = Some(refused(&status));
-                        let ack = v1::Ack { number, result };
-                        let response = v1::StreamResponse { acks: vec![ack] };
-                        reader_window.add_permits(1);
-                        if reader_acks.send(Ok(response.into())).await.is_err() {
-                            return;
-                        }
-                    }
-                }
-            }
-        });
-        tokio::spawn(async move {
-            let mut batch = Vec::new();
-            while replies.recv_many(&mut batch, 256).await > 0 {
-                window.add_permits(batch.len());
-                let response = Encoded::joined(std::mem::take(&mut batch));
-                if acks_tx.send(Ok(response)).await.is_err() {
-                    break;
-                }
-            }
-            // The client has disconnected, so stop a reader that is waiting for room.
-            window.close();
-        });
+        let window = Arc::new(Semaphore::new(max_signals));
+
+        let reader = StreamReader {
+            api: self.api.clone(),
+            opened,
+            operation: R::PATH,
+            own_workspace,
+            window: window.clone(),
+            max_bytes,
+            replies_tx,
+            acks_tx: acks_tx.clone(),
+        };
+        tokio::spawn(reader.run(incoming));
+        tokio::spawn(write_acks(replies, acks_tx, window));
+
         let stream = tokio_stream::wrappers::ReceiverStream::new(acks);
         Ok(Box::pin(stream))
     }
+}
+
+/// The half of a signal stream that reads signals and submits them.
+struct StreamReader {
+    api: Arc<ApiContext>,
+    /// The call that opened the stream.
+    opened: CallContext,
+    operation: &'static str,
+    /// The workspace of signals that name none.
+    own_workspace: String,
+    /// Has one permit for each further signal that may await its reply.
+    window: Arc<Semaphore>,
+    max_bytes: usize,
+    replies_tx: mpsc::UnboundedSender<Vec<u8>>,
+    acks_tx: AckSender,
+}
+
+impl StreamReader {
+    async fn run(self, mut incoming: Streaming<v1::StreamRequest>) {
+        let StreamReader {
+            api,
+            opened,
+            operation,
+            own_workspace,
+            window,
+            max_bytes,
+            replies_tx,
+            acks_tx,
+        } = self;
+        let bytes = Arc::new(Semaphore::new(max_bytes));
+        let closing = &api.closing;
+        let mut access = SourceCheck::new(&api, &opened, operation);
+        // Refused consent will be sent again, and would lift an opt-out that had overtaken it.
+        let mut refused_consent = false;
+
+        while let Some(Some(next)) = closing.run_until_cancelled(incoming.next()).await {
+            // Nothing else yields while signals are buffered and the window has room.
+            tokio::task::coop::consume_budget().await;
+            let mut request = match next {
+                Ok(request) => request,
+                Err(status) => {
+                    // The request stream is broken, but the signals already accepted still get
+                    // responses.
+                    let _ = acks_tx.send(Err(status)).await;
+                    return;
+                }
+            };
+
+            // Apply backpressure once the client's window is full.
+            let Some(slot) = take_room(&api, &window, 1).await else {
+                return;
+            };
+            slot.forget();
+            // A signal larger than the window waits until the window is empty.
+            let size = request.signal.len().min(max_bytes) as u32;
+            let Some(room) = take_room(&api, &bytes, size).await else {
+                return;
+            };
+
+            if request.workspace.is_empty() {
+                request.workspace.clone_from(&own_workspace);
+            }
+            let number = request.number;
+            let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
+            let mut prepared = decoded
+                .and_then(|signal| prepare(&api, &mut access, &request.workspace, Some(signal)));
+            if opened.forwarded {
+                prepared = prepared.and_then(|signal| peer::routed(signal, request.signal));
+            }
+
+            match prepared {
+                Ok((customer, input)) => {
+                    let call = opened.renewed(Instant::now());
+                    let responder = responder(&api, call, number, room, replies_tx.clone());
+                    let admitted = if refused_consent {
+                        admit(&api, &call, &customer.workspace, 1)
+                    } else {
+                        admit_one(&api, &call, &customer.workspace, &input)
+                    };
+                    if admitted.is_err()
+                        && let Input::Signal { signal, .. } = &input
+                    {
+                        refused_consent |= signal.kind == SUBSCRIBED_SIGNAL;
+                    }
+                    match admitted {
+                        Ok(()) => submit_in_turn(&api, customer, input, responder, &call).await,
+                        Err(reply) => responder.give(reply),
+                    }
+                }
+                // The client may have new credentials, so let it send this signal again on a
+                // new stream.
+                Err(status) if status.code() == Code::Unauthenticated => {
+                    let _ = acks_tx.send(Err(status)).await;
+                    return;
+                }
+                Err(status) => {
+                    api.metrics.invalid();
+                    let result = Some(refused(&status));
+                    let ack = v1::Ack { number, result };
+                    let response = v1::StreamResponse { acks: vec![ack] };
+                    window.add_permits(1);
+                    if acks_tx.send(Ok(response.into())).await.is_err() {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Sends a stream's replies in batches, and returns their slots to its window.
+async fn write_acks(
+    mut replies: mpsc::UnboundedReceiver<Vec<u8>>,
+    acks_tx: AckSender,
+    window: Arc<Semaphore>,
+) {
+    let mut batch = Vec::new();
+    while replies.recv_many(&mut batch, 256).await > 0 {
+        window.add_permits(batch.len());
+        let response = Encoded::joined(std::mem::take(&mut batch));
+        if acks_tx.send(Ok(response)).await.is_err() {
+            break;
+        }
+    }
+    // The client has disconnected, so stop a reader that is waiting for room.
+    window.close();
 }

@@ -97,6 +97,7 @@ pub async fn list(
         kind: request.r#type,
         named: request.nothing_at_all.then(|| api.catalog.newest()),
     });
+
     let mut answer = v1::ListUnmatchedResponse::default();
     if token.is_none() && call.shard.is_none() {
         answer.no_match = sample(api, filter);
@@ -108,6 +109,7 @@ pub async fn list(
         answer.no_match.sort_by_key(|n| std::cmp::Reverse(n.at));
         answer.no_match.truncate(limits::PAGE);
     }
+
     let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
     let (first, mut before) = token.map_or((0, None), |t| (t.shard, Some((t.index, t.sub))));
     for number in call.shards(first, api.shards.count()) {
@@ -124,6 +126,7 @@ pub async fn list(
             answer.next_page_token = at(from).encode();
             return Ok(answer);
         }
+
         let room = page - answer.signals.len();
         let here = |shard: Arc<Shard>, _| async move {
             let filter = filter.clone();
@@ -139,6 +142,7 @@ pub async fn list(
                 no_match: Vec::new(),
             })
         };
+
         let part = v1::ListUnmatchedRequest {
             page_size: u32::try_from(room).unwrap_or(u32::MAX),
             page_token: at(from).encode(),
@@ -149,6 +153,7 @@ pub async fn list(
             .owners
             .read(of_shard, number, &part, None, here, rpc::signals::ListUnmatched)
             .await?;
+
         answer.signals.extend(part.signals);
         if !part.next_page_token.is_empty() {
             answer.next_page_token = part.next_page_token;
@@ -201,26 +206,28 @@ fn scan(
     until: Instant,
 ) -> Result<(Vec<v1::UnmatchedSignal>, Option<RecordPosition>), ReadError> {
     let mut found: Vec<stored::UnmatchedSignal> = Vec::new();
-    let mut looked: Option<RecordPosition> = None;
+    let mut last_position: Option<RecordPosition> = None;
     let mut stopped = None;
-    let mut looked_at = 0;
+    let mut examined = 0;
+
     // Never split one decision's entries between pages.
     let mut take = |signal: stored::UnmatchedSignal| {
-        let place = (signal.index, signal.sub);
-        if let Some(last) = looked
-            && last != place
-            && (found.len() >= room || (looked_at > LEAST && Instant::now() >= until))
+        let position = (signal.index, signal.sub);
+        if let Some(last) = last_position
+            && last != position
+            && (found.len() >= room || (examined > LEAST && Instant::now() >= until))
         {
             stopped = Some(last);
             return false;
         }
-        looked = Some(place);
-        looked_at += 1;
+        last_position = Some(position);
+        examined += 1;
         if filter.takes(&signal) && !is_erased(shard, &signal) {
             found.push(signal);
         }
         true
     };
+
     // history may be ahead of what this replica has applied
     let mut from = before.min((shard.context.state.lock().applied.saturating_add(1), 0));
     let mut more = true;
@@ -228,25 +235,27 @@ fn scan(
     // store.
     while more {
         let waiting = shard.context.state.lock().waiting.unmatched_before(from, AT_ONCE);
-        let all = waiting.len() < AT_ONCE;
+        let is_last_batch = waiting.len() < AT_ONCE;
         for note in waiting {
-            let place = (note.index, note.sub);
+            let position = (note.index, note.sub);
             let signal = stored::UnmatchedSignal::decode(note.bytes)
                 .map_err(|e| Unreadable { what: "an unmatched signal", why: e.to_string() })?;
             // A decision's executions share one position, so take all of them or none.
             if more {
                 more = take(signal);
             }
-            from = place;
+            from = position;
         }
-        if all {
+        if is_last_batch {
             break;
         }
     }
+
     if more {
         let history = &shard.context.history;
         history.unmatched(shard.number, from, &mut take)?;
     }
+
     let found = match &filter.named {
         Some(view) => expecting(found, view),
         None => found,
@@ -303,6 +312,7 @@ fn show(
     let origin = origin_from(from.origin.clone())?;
     let (began, run) = Origin::or(origin.as_deref(), &key, from.run);
     let id = ExecutionId::new(&from.workspace, began, &from.journey, from.instance.as_deref(), run);
+
     let decisions = read::decisions_at(shard, hash, from.index)?;
     let decision = decisions.into_iter().find(|d| match &d.cause {
         stored::cause::Cause::Signal(signal) => {
@@ -316,6 +326,7 @@ fn show(
     if nothing_at_all && decision.as_ref().is_some_and(did_something) {
         return Ok(None);
     }
+
     let signal = decision.and_then(|d| match d.cause {
         stored::cause::Cause::Signal(signal) => Some(signal),
         _ => None,

@@ -78,6 +78,7 @@ impl Campaign {
             attributes: member.attributes.clone(),
             ..v1::Signal::default()
         };
+
         let checked = signal_from(sent).map_err(|violations| {
             let reasons = violations.iter().map(|violation| {
                 let field = violation.field.trim_start_matches("signal.");
@@ -121,12 +122,14 @@ impl Campaign {
             let text = "a customer was merged during the request; try again";
             return Err(errors::with_reason(Code::Unavailable, "busy", text));
         }
+
         let now = clock::wall();
         let current = |state: &CustomerState| {
             let customer = caught_up(&shard.context, Catalog::audiences(space), *hash, state, now)?;
             with_activity(&shard.context, *hash, state, Arc::new(customer))
         };
         let record = record.map(current).transpose().map_err(|e| unreadable(&e))?;
+
         let plan = plan::plan(space, record.as_ref(), key, &candidate.signal, now);
         if let Some(obstacle) = self.obstacle(&plan) {
             return Ok(obstacle);
@@ -138,6 +141,7 @@ impl Campaign {
                 return Ok(result(AlreadyEnrolled, REPEATED));
             }
         }
+
         let events = |journey: &str| first_events(space, &plan, journey, &candidate.signal, now);
         // Fixing the file after an incident would not help, because nobody is enrolled twice.
         let incident = events(&self.journey).into_iter().find_map(|event| match event.what {
@@ -147,6 +151,7 @@ impl Campaign {
         if let Some(incident) = incident {
             return Ok(result(Rejected, format!("the journey would fail: {incident}")));
         }
+
         let before = record.map(|record| record.audiences.clone()).unwrap_or_default();
         let affected = super::knock_on::affected(space, &self.kind, &before, &plan);
         let others = affected.iter().map(|journey| journey.name.clone());
@@ -155,6 +160,7 @@ impl Campaign {
             .chain(scheduled.into_iter().map(|(journey, _)| journey))
             .filter(|name| *name != self.journey)
             .collect();
+
         let forecast = Forecast {
             context: &api.actions,
             shard: &shard.context,
@@ -170,6 +176,7 @@ impl Campaign {
             messages
                 .extend(forecast.messages(journey, started.as_ref()).map_err(|e| unreadable(&e))?);
         }
+
         let contacted = messages.iter().any(Result::is_ok);
         let reason =
             messages.into_iter().find_map(Result::err).filter(|_| !contacted).map(|why| why.reason);

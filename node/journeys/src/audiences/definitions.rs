@@ -139,6 +139,7 @@ async fn commit(
             Ok(None)
         });
         let position = changed.await.map_err(errors::not_changed)?;
+
         if let Some(status) = refusal {
             return Err(status);
         }
@@ -146,6 +147,7 @@ async fn commit(
             // A shard that is still behind after this shows as computing.
             lagging(api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
         }
+
         if !must_retry {
             return Ok(is_changed);
         }
@@ -184,6 +186,7 @@ pub(super) async fn put(
             return Ok(v1::PutAudienceResponse { problems, ..Default::default() });
         }
     };
+
     let name = audience.name.as_str();
     let unseen = Unseen::find(api, space, &audience).await;
     let decide = |state: &CatalogState, view: &View| {
@@ -195,6 +198,7 @@ pub(super) async fn put(
         if saved.is_some_and(|saved| saved.text == request.text) {
             return Ok(Step::Keep);
         }
+
         let revision = saved.map_or(0, |saved| saved.revision);
         if let Some(expected) = request.expected_revision.filter(|r| *r != revision) {
             let text = match (expected, revision) {
@@ -204,6 +208,7 @@ pub(super) async fn put(
             };
             return Err(with_reason(Code::Aborted, "conflict", text));
         }
+
         require_no_broadcast(state, space, name)?;
         index(view, space)
             .check_room(&audience)
@@ -215,6 +220,7 @@ pub(super) async fn put(
             save: Some(CatalogDraft { text: request.text.clone(), ..Default::default() }),
         })))
     };
+
     let changed = commit(api, call, by, decide).await?;
     Ok(v1::PutAudienceResponse {
         audience: Some(status::definition(api, space, name)?),
@@ -232,6 +238,7 @@ pub(super) async fn delete(
     let name = request.name.as_str();
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
+
     let counted_at = api.catalog.newest();
     let running = usage::journeys_with_executions(api, call, &counted_at, space, name).await?;
     let decide = |state: &CatalogState, view: &View| {
@@ -242,6 +249,7 @@ pub(super) async fn delete(
         if !usage::is_up_to_date(state, view, space) {
             return Ok(Step::Retry);
         }
+
         if let Some(journeys) = usage::by_audience(view, space).get(name) {
             return Err(in_use(format!(
                 "audience {name} is used by {}; publish a version that does not use it, or delete the journey",
@@ -264,6 +272,7 @@ pub(super) async fn delete(
             let text = "a journey that used the audience has just changed; try again";
             return Err(with_reason(Code::Unavailable, "lagging", text));
         }
+
         Ok(Step::Change(Box::new(DraftChange {
             workspace: space.to_owned(),
             journey: name.to_owned(),
@@ -271,6 +280,7 @@ pub(super) async fn delete(
             save: None,
         })))
     };
+
     let deleted = commit(api, call, by, decide).await?;
     Ok(v1::DeleteAudienceResponse { deleted })
 }

@@ -24,6 +24,7 @@ pub(super) fn affected(
         let later = plan::plan(space, Some(customer), &customer.key, &notice, due);
         all.extend(reached(space, &notice.kind, &later));
     }
+
     let started_by = |journey: &Arc<Compiled>| {
         Vec::from_iter(
             journey

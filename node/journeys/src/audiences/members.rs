@@ -66,6 +66,7 @@ async fn page(
     let size = page_of(request.page_size)?;
     let index = index(&api.catalog.newest(), space);
     let saved = index.get(name).ok_or_else(|| not_found(space, name))?;
+
     let subject = format!("{space} {name} {}", saved.revision);
     let start = Walk::new(call, &subject, &request.page_token)?;
     let first = api.shards.of(start.from);
@@ -78,6 +79,7 @@ async fn page(
             page.next_page_token = walk.token();
             break;
         }
+
         let request = v1::ListAudienceMembersRequest {
             workspace: space.to_owned(),
             page_size: room as u32,
@@ -93,6 +95,7 @@ async fn page(
         let call = call.of_shard(number);
         let method = rpc::audiences::ListMembers;
         let part = api.owners.read(&call, number, &request, None, here, method).await?;
+
         page.members.extend(part.members);
         page.hashes.extend(part.hashes);
         page.next_page_token = part.next_page_token;
@@ -100,6 +103,7 @@ async fn page(
             break;
         }
     }
+
     page.progress = progress(&page.next_page_token);
     Ok(page)
 }
@@ -120,6 +124,7 @@ fn of_shard(
         let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
             return Ok(ControlFlow::Continue(()));
         };
+
         if request.hashes_only {
             bytes += size_of_val(&hash);
             page.hashes.push(hash);
@@ -138,6 +143,7 @@ fn of_shard(
             bytes += member.encoded_len();
             page.members.push(member);
         }
+
         let is_full = page.members.len() >= request.page_size as usize || bytes >= PAGE_BYTES;
         Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     })?;

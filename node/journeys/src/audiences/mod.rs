@@ -158,6 +158,7 @@ impl AudiencesService {
             dry_run: true,
             again: request.again,
         };
+
         let candidates = Arc::new(candidates);
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let api = self.api.clone();
@@ -171,6 +172,7 @@ impl AudiencesService {
                 })
             })
         };
+
         let response =
             self.api.owners.read(&call, shard, &part, None, here, rpc::audiences::Enrol).await?;
         let results = candidates.iter().zip(response.results);
@@ -202,6 +204,7 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
         return Err(errors::invalid_field("data", text));
     }
     let data = object(&request.data).map_err(|why| errors::invalid_field("data", why))?;
+
     let (version, journey) = live(api, space, &request.journey)?;
     let mut entries: BTreeSet<&str> =
         journey.entry.iter().flat_map(|r| &r.on).map(String::as_str).collect();
@@ -219,6 +222,7 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
             return Err(errors::invalid_field("type", text));
         }
     };
+
     Ok(Campaign {
         workspace: space.to_owned(),
         journey: request.journey.clone(),
@@ -254,6 +258,7 @@ fn unless_started(journey: &str, item: v1::ItemResult) -> Option<v1::Enrolment> 
         }
         None => return Some(result(Retry, "the outcome is unknown")),
     };
+
     let mut fates: Vec<Fate> = receipt
         .parts
         .into_iter()

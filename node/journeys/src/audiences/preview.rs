@@ -48,6 +48,7 @@ pub(super) async fn preview(
         let why = format!("expected at most {}", limits::AUDIENCE_SAMPLES);
         return Err(errors::invalid_field("samples", why));
     }
+
     let invalid = |problems| v1::PreviewAudienceResponse { problems, ..Default::default() };
     let audience = match parse(api, &request.text).await? {
         Ok(audience) => audience,
@@ -57,6 +58,7 @@ pub(super) async fn preview(
     if let Err(message) = before.check_room(&audience) {
         return Ok(invalid(vec![v1::Problem { message, ..Default::default() }]));
     }
+
     let mut page =
         v1::PreviewAudienceResponse { name: audience.name.clone(), ..Default::default() };
     if request.page_token.is_empty() {
@@ -64,6 +66,7 @@ pub(super) async fn preview(
         page.problems = unseen.warnings(&request.text);
         page.unseen_types = unseen.types;
     }
+
     let now = clock::wall();
     let comparison = Arc::new(Comparison {
         workspace: space.to_owned(),
@@ -73,6 +76,7 @@ pub(super) async fn preview(
         now,
         catalog: consent_source(api),
     });
+
     let subject = format!("{space} {}", request.text);
     let start = Walk::new(&call, &subject, &request.page_token)?;
     let first = api.shards.of(start.from);
@@ -83,6 +87,7 @@ pub(super) async fn preview(
             page.next_page_token = walk.token();
             break;
         }
+
         let samples = request.samples.saturating_sub(page.samples.len() as u32);
         let request =
             v1::PreviewAudienceRequest { samples, page_token: walk.token(), ..request.clone() };
@@ -98,6 +103,7 @@ pub(super) async fn preview(
             break;
         }
     }
+
     page.progress = progress(&page.next_page_token);
     Ok(page)
 }
@@ -144,11 +150,13 @@ impl Comparison {
         let departure = Departure { key, at: now, kind: DepartureKind::Redefined };
         let reads_history = !self.audience.measures().is_empty();
         let detail = if is_saved { Detail::Whole } else { Detail::Verdict(&self.audience) };
+
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
                 let before = current(shard, &self.before, hash, &record, now)?;
                 before.audiences.is_member(key, now)
             };
+
             let fill = reads_history.then(|| {
                 let fill = self.after.fill_for(&self.audience, &record.customer);
                 filled(&shard.context, fill, hash, &record)
@@ -159,11 +167,13 @@ impl Comparison {
             if let Some(fill) = fill.transpose()? {
                 self.after.take_fill(Arc::make_mut(&mut customer), fill, now);
             }
+
             let verdict = self.audience.verdict(&customer, now);
             let is_member = verdict == Verdict::Member;
             page.customers += 1;
             page.members += u64::from(is_member);
             page.added += u64::from(is_member && !was_member);
+
             if !is_member && let Some(record) = member {
                 let customer = caught_up(&shard.context, &self.after, hash, &record, now)?;
                 let exits = record.executions.iter().filter_map(|e| {
@@ -174,6 +184,7 @@ impl Comparison {
                     page.exits += exits.count() as u64;
                 }
             }
+
             match verdict {
                 Verdict::Member if page.samples.len() < samples => {
                     // The scan may have skipped the attributes that hold the name and consent.
@@ -199,6 +210,7 @@ impl Comparison {
             }
             Ok(ControlFlow::Continue(()))
         })?;
+
         page.next_page_token = token;
         Ok(page)
     }

@@ -31,6 +31,7 @@ pub(super) async fn read(
         let text = "it is larger than 8 MiB: remove unused columns, or split it";
         return Err(errors::invalid_field("file", text));
     }
+
     let journey = match request.journey.as_str() {
         "" => None,
         name => Some(super::live(api, space, name)?.1),
@@ -42,6 +43,7 @@ pub(super) async fn read(
         hints(api.shards.signal_types.types(space), journey.as_deref())
     };
     let channels = journey.as_ref().map(|journey| super::channels::of(api, space, journey));
+
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
         let retry_after = Duration::from_secs(1);
@@ -64,11 +66,15 @@ fn page(
     let answers = ConsentAnswers::parse(&request.consent)
         .map_err(|why| errors::invalid_field("consent", why))?;
     let mut options = ListOptions::default();
-    (options.purpose, options.consent, options.channels) = (request.purpose(), answers, channels);
-    (options.name, options.encoding) = (request.file_name, request.encoding);
+    options.purpose = request.purpose();
+    options.consent = answers;
+    options.channels = channels;
+    options.name = request.file_name;
+    options.encoding = request.encoding;
     options.sheet = Some(request.sheet).filter(|sheet| !sheet.is_empty());
     let file = AudienceFile::from_upload(request.file, options)
         .map_err(|why| errors::invalid_field("file", why))?;
+
     let columns = if request.columns.is_empty() {
         file.propose(hints)
     } else {
@@ -81,6 +87,7 @@ fn page(
         journey_fields: hints.data.keys().cloned().collect(),
         ..v1::ReadAudienceResponse::default()
     };
+
     let mut bytes = 0;
     let mut index = 0;
     let read = file.each_row(&columns, &request.time_zone, |row| {
@@ -117,12 +124,14 @@ fn hints(mut seen: v1::ListSignalTypesResponse, journey: Option<&Compiled>) -> C
     seen.types.sort_by_key(|seen| {
         std::cmp::Reverse((is_entry(&seen.r#type), seen.r#type != IMPORTED, seen.last_seen))
     });
+
     let mut hints = ColumnHints {
         keys: seen.types.iter().map(|t| t.customer_key.clone()).collect(),
         identifiers: top_level(&seen.identifiers).into_keys().collect(),
         attributes: top_level(&seen.attributes),
         data: BTreeMap::new(),
     };
+
     let entries = seen.types.iter().filter(|seen| is_entry(&seen.r#type));
     let kinds = top_level(entries.flat_map(|seen| &seen.data));
     let expressions = journey.map(entry_expressions).unwrap_or_default();

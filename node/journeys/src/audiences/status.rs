@@ -129,14 +129,15 @@ pub(super) async fn list(
     let mut users = usage::by_audience(&view, space);
     let mut audiences = Vec::new();
     for saved in index(&view, space).all() {
-        audiences.push(match call.forwarded {
+        audiences.push(if call.forwarded {
             // The node that asks has the definitions already.
-            true => v1::Audience {
+            v1::Audience {
                 name: saved.audience.name.clone(),
                 revision: saved.revision,
                 ..Default::default()
-            },
-            false => to_proto(&state, space, saved, users.remove(&saved.audience.name)),
+            }
+        } else {
+            to_proto(&state, space, saved, users.remove(&saved.audience.name))
         });
     }
     audiences.sort_by(|a, b| a.name.cmp(&b.name));

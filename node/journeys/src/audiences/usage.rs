@@ -114,10 +114,8 @@ pub(super) fn migration_to(
 ) -> Option<u64> {
     let naming = versions_naming(view, space, audience);
     let found = state.batches.of(space).filter(|batch| !has_ended(batch)).find(|batch| {
-        let (Some(Operation::Migrate(migration)), Some(filter)) = (operation(batch), &batch.filter)
-        else {
-            return false;
-        };
+        let Some(Operation::Migrate(migration)) = operation(batch) else { return false };
+        let Some(filter) = &batch.filter else { return false };
         naming.iter().any(|(journey, versions)| {
             filter.journeys.iter().any(|named| named == journey)
                 && versions.contains(&migration.to_version)

@@ -47,6 +47,7 @@ fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status>
         .get(name)
         .zip(index.explain(name, &customer, now))
         .ok_or_else(|| not_found(&known.workspace, name))?;
+
     let (state, missing, error) = match explanation.verdict.clone() {
         Verdict::Member => (State::Holds, Vec::new(), String::new()),
         Verdict::NotMember => (State::DoesNotHold, Vec::new(), String::new()),

@@ -38,8 +38,7 @@ pub(crate) async fn start(
 ) -> Result<v1::StartBatchResponse, Status> {
     let space = workspace(&request.workspace)?;
     let rpc = rpc::batches::Start::PATH;
-    let wanted = request.operation.as_ref();
-    let wanted = wanted.and_then(|wanted| wanted.operation.as_ref());
+    let wanted = request.operation.as_ref().and_then(|wanted| wanted.operation.as_ref());
     validate::authorize(api, call, rpc, space, wanted)?;
     for (field, text, most) in [
         ("id", &request.id, 128),
@@ -51,6 +50,7 @@ pub(crate) async fn start(
             return Err(invalid_field(field, text));
         }
     }
+
     let selected = validate::record(v1::PreviewBatchRequest {
         workspace: space.to_owned(),
         operation: request.operation.clone(),
@@ -66,6 +66,7 @@ pub(crate) async fn start(
         created_at: clock::wall().0,
         ..selected.await?
     };
+
     // A repetition finds its batch even if it would not be valid any more.
     let checked = accepts_work(api).and_then(|()| validate::against_catalog(api, &batch));
     let mut earlier = None;
@@ -83,6 +84,7 @@ pub(crate) async fn start(
         Ok(Some(Change::Batch(batch.clone())))
     };
     api.catalog.change(&request.actor, call.left(), prepare).await.map_err(errors::not_changed)?;
+
     if earlier.is_none() {
         checked?;
     }
@@ -132,7 +134,9 @@ pub(super) fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), St
         ));
     }
     let named = batch.filter.as_ref().and_then(|f| f.journeys.first());
-    if let (Some(Operation::Migrate(migration)), Some(name)) = (operation(batch), named) {
+    if let Some(Operation::Migrate(migration)) = operation(batch)
+        && let Some(name) = named
+    {
         let journey = state.journeys.get(&(batch.workspace.clone(), name.clone()));
         let mut versions = journey.iter().filter(|j| !j.deleted).flat_map(|j| &j.versions);
         let to = migration.to_version;

@@ -63,6 +63,7 @@ impl Counts {
             let unread = BatchAnswer { next: Some(0), ..BatchAnswer::default() };
             vec![unread; shards.into()]
         });
+
         let mut open = Vec::new();
         let mut requests = Vec::new();
         for (total, shard) in totals.iter_mut().zip(0..) {
@@ -72,6 +73,7 @@ impl Counts {
             }
         }
         let answers = join_all(requests).await;
+
         let mut obstacle = None;
         for (total, answer) in open.into_iter().zip(answers) {
             match answer {
@@ -90,6 +92,7 @@ impl Counts {
         if totals.iter().all(|total| total.next.is_none()) {
             return Ok(totals);
         }
+
         // A plain count reads no customers, so it is always made afresh.
         let is_scan = wanted.enrol.is_some() || wanted.broadcast.is_some();
         let mut all = self.0.lock().await;

@@ -30,6 +30,7 @@ pub(super) async fn enrol(
         at_most: request.at_most(),
         broadcast: String::new(),
     };
+
     let state = read::committed(api, call).await?;
     if request.at_most.is_none() {
         let mut wanted = reach::request(&state, space, &enrol.audience)?;
@@ -40,6 +41,7 @@ pub(super) async fn enrol(
             ..Default::default()
         });
     }
+
     authorize_sending(api, call, rpc::audiences::EnrolAudience::PATH, space)?;
     if request.id.is_empty() || request.id.len() > 128 {
         return Err(invalid_field("id", "expected 1 to 128 bytes"));
@@ -51,6 +53,7 @@ pub(super) async fn enrol(
         rate: rate_or_default(request.rate)?,
         ..enrolling(space, enrol.clone(), clock::wall())
     };
+
     let with_id =
         |state: &CatalogState| state.batches.of(space).find(|b| b.id == request.id).cloned();
     // A repetition finds its batch even if it would not be valid any more.
@@ -74,6 +77,7 @@ pub(super) async fn enrol(
             .await
             .map_err(errors::not_changed)?;
     }
+
     if let Some(other) = earlier.as_ref().filter(|b| enrolment(b) != Some(&enrol)) {
         let text = format!(
             "the ID belongs to batch {}, which does something else; use a new ID",

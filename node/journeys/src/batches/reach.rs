@@ -105,6 +105,7 @@ async fn gather(
         let request = BatchRequest { shard, batch: 0, step: Some(Step::Members(wanted)) };
         Cluster::ask(api, request, within.saturating_sub(start.elapsed()) * 3 / 4)
     };
+
     loop {
         match api.counts.advance(wanted, api.shards.count(), &ask).await {
             Ok(answers) => return Ok(answers),
@@ -138,6 +139,7 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
             }
         }
     }
+
     let copies = once::surplus(addresses);
     if copies > 0 {
         let (all, reason) = if once_per_address {
@@ -147,6 +149,7 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
         };
         add(all, "shared_address", reason, copies as u64);
     }
+
     for all in [&mut reach.excluded, &mut reach.notes] {
         all.sort_by_cached_key(|one| (Reverse(one.count), one.code.clone(), one.reason.clone()));
     }
@@ -160,7 +163,8 @@ pub(super) async fn choices(
     api: &BatchesService,
     batch: &CatalogBatch,
 ) -> Result<Vec<Vec<u64>>, Status> {
-    let (state, space) = (api.catalog.state(), &batch.workspace);
+    let state = api.catalog.state();
+    let space = &batch.workspace;
     let Some(broadcast) = enrolment(batch)
         .and_then(|enrol| state.broadcasts.get(space, &enrol.broadcast))
         .filter(|broadcast| is_once_per_address(broadcast))
@@ -222,6 +226,7 @@ pub(super) async fn of_shard(
             ..BatchAnswer::default()
         });
     }
+
     // The rest of the time is for answering.
     let until = until - until.saturating_duration_since(Instant::now()) / 4;
     let Ok(_turn) = tokio::time::timeout_at(until, api.scans.acquire()).await else {
@@ -231,6 +236,7 @@ pub(super) async fn of_shard(
         0 => until,
         _ => until.min(Instant::now() + SLICE),
     };
+
     let api = api.api.clone();
     let wanted = wanted.clone();
     tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until))

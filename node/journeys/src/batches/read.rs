@@ -59,6 +59,7 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
         has_results: batch.total.is_some() && !batch.results_dropped,
         missing_shards: Vec::new(),
     };
+
     if is_in_progress(batch) {
         let own = progress
             .lists
@@ -153,6 +154,7 @@ pub(crate) async fn results(
         let expected = "expected pending, done, skipped, refused or cancelled";
         return Err(invalid_field("outcome", expected));
     }
+
     let batch = current(api, call, space, number).await?;
     if batch.total.is_none() || batch.results_dropped {
         let text = match batch.total {
@@ -163,6 +165,7 @@ pub(crate) async fn results(
         };
         return Err(with_reason(Code::FailedPrecondition, "no_results", text));
     }
+
     // This call has been forwarded to the catalog's owner, which asks the shards on its own behalf.
     let onward = CallContext { forwarded: false, ..*call };
     let mut response = v1::ListBatchResultsResponse::default();

@@ -46,6 +46,7 @@ pub(super) fn scan(
         !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
     let mut answer = BatchAnswer::default();
     let mut from = wanted.from;
+
     loop {
         let review = |hash: u64, record: &CustomerState, choice: Choice| -> Result<(), ReadError> {
             if compares_addresses
@@ -55,6 +56,7 @@ pub(super) fn scan(
                 answer.addresses.push(address | once::BARRED);
                 answer.records.extend(list.as_ref().map(|_| hash));
             }
+
             if !choice.is_listed || list.as_ref().is_some_and(|list| !list.has_record(hash)) {
                 return Ok(());
             }
@@ -62,6 +64,7 @@ pub(super) fn scan(
             if wanted.only_total {
                 return Ok(());
             }
+
             let member = Forecast {
                 context: &api.actions,
                 shard: &shard.context,
@@ -84,6 +87,7 @@ pub(super) fn scan(
             }
             Ok(())
         };
+
         // With no time left, this reads one page.
         let audience = (wanted.workspace.as_str(), recipients(wanted));
         match members::visit(&shard.context, audience, from, Instant::now(), review)? {

@@ -91,12 +91,14 @@ pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBa
         id.parse::<ExecutionId>().map_err(|why| invalid_field(&format!("executions[{i}]"), why))?;
     }
     Filter::of(space, request.filter.clone()).await?;
+
     let mut filter = request.filter.unwrap_or_default();
     let mut customers = Vec::new();
     for customer in std::mem::take(&mut filter.customers) {
         let customer = identifier("filter.customers", Some(customer))?;
         customers.push(customer_hash(space, &customer));
     }
+
     let mut batch = CatalogBatch {
         workspace: space.to_owned(),
         operation: request.operation,
@@ -118,12 +120,15 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
     for name in &filter.journeys {
         journeys.push(published(api, space, name)?);
     }
-    if let (true, Some(all)) = (journeys.is_empty(), api.catalog.newest().workspace(space)) {
+    if journeys.is_empty()
+        && let Some(all) = api.catalog.newest().workspace(space)
+    {
         journeys.extend(all.journeys.values().cloned());
     }
     for stage in &filter.stages {
         require_stage(&journeys, "filter.stages", stage)?;
     }
+
     let view = api.catalog.newest();
     for number in &filter.batches {
         if !view.batches.of(space).any(|known| known.number == *number) {
@@ -133,6 +138,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
             return Err(invalid_field("filter.batches", text));
         }
     }
+
     match sojourn_engine::catalog::batches::operation(batch) {
         None => Err(invalid_field(
             "operation",

@@ -59,6 +59,7 @@ fn check_names(
             format!("audience {audience} is both chosen and excluded"),
         ));
     }
+
     let why = match state.templates.get(space, template) {
         None => format!("there is no template {template:?}"),
         Some(saved) if is_layout(saved) => format!("{template} is a layout, not a template"),
@@ -93,11 +94,17 @@ async fn prepare(
             .map(drop)
             .map_err(|why| invalid_field("content.topic", why))?;
     }
-    let zone = state.workspaces.get(space).map(|w| w.time_zone.as_str());
-    let zone = zone.filter(|zone| !zone.is_empty()).unwrap_or("UTC");
+
+    let zone = state
+        .workspaces
+        .get(space)
+        .map(|w| w.time_zone.as_str())
+        .filter(|zone| !zone.is_empty())
+        .unwrap_or("UTC");
     let now = clock::wall();
     let schedule = Schedule::new(&content.at, content.local, zone, now)
         .map_err(|why| invalid_field("content.at", why))?;
+
     let v1::BroadcastContent { audience, template, topic, local, .. } = content;
     let text = broadcast::journey_text(name, audience, template, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
@@ -105,6 +112,7 @@ async fn prepare(
         let messages: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
         invalid_field("content", messages.join("; "))
     })?;
+
     // Only the email is the user's choice.
     let warnings = checked.warnings.into_iter().filter(|w| w.path.contains(".enter"));
     let record = CatalogBroadcast {
@@ -187,9 +195,11 @@ async fn create(
         actor: by.to_owned(),
         ..record
     };
+
     accepts_work(api)?;
     let wanted = reach::of_broadcast(state, &record)?;
     reach::check_ceiling(api, call, wanted, request.at_most).await?;
+
     let mut is_new = false;
     let add = |state: &CatalogState| {
         if state.broadcasts.get(space, &record.name).is_some() {
@@ -237,6 +247,7 @@ pub(super) async fn reschedule(
         return Err(invalid_field("at", "expected either a time or `now`"));
     }
     accepts_work(api)?;
+
     let state = committed(api, call).await?;
     let content = v1::BroadcastContent {
         at: request.at.clone(),
@@ -244,6 +255,7 @@ pub(super) async fn reschedule(
         ..find(&state, space, name)?.content.clone().unwrap_or_default()
     };
     let (new, _) = prepare(api, call, &state, space, name, &content).await?;
+
     let replace = |state: &CatalogState| match state.broadcasts.get(space, name) {
         Some(old) if old.ended_at.is_some() => Err(format!("broadcast {name} has already ended")),
         Some(old) if old.batch == 0 => Ok(Some(Change::Broadcast(BroadcastChange {
@@ -263,6 +275,7 @@ pub(super) async fn reschedule(
         _ => Ok(None),
     };
     api.catalog.change(by, call.left(), replace).await.map_err(errors::not_changed)?;
+
     let state = api.catalog.state();
     read::one(api, call, &state, find(&state, space, name)?).await
 }

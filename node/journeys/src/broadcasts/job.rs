@@ -61,6 +61,7 @@ async fn next_step(
     if broadcast.entries.is_none() {
         return has_expired.then_some(BroadcastStep::Drop);
     }
+
     let call = CallContext::internal();
     let journey = journey_name(&broadcast.name);
     let counted = figures::exact(api, &call, &broadcast.workspace, &journey).await;
@@ -70,11 +71,10 @@ async fn next_step(
         || (progress.before_email == 0
             && has_stalled(waiting, broadcast.batch, count)
             && has_no_emails(api, broadcast).await);
-    match is_done {
-        true if progress.was_late => Some(BroadcastStep::Drop),
-        true => Some(BroadcastStep::Finish),
-        false => has_expired.then_some(BroadcastStep::Drop),
+    if !is_done {
+        return has_expired.then_some(BroadcastStep::Drop);
     }
+    Some(if progress.was_late { BroadcastStep::Drop } else { BroadcastStep::Finish })
 }
 
 /// Whether a count has stayed the same for [`RECOUNT_AFTER`]. If so, the period starts again.

@@ -25,6 +25,7 @@ impl Progress {
         for counts in journey.messages.values() {
             emails.merge(counts);
         }
+
         let reasons = batch.map_or(&broadcast.reasons, |batch| &batch.reasons);
         let with_reason = |wanted: Reason<'_>| -> u64 {
             reasons
@@ -33,6 +34,7 @@ impl Progress {
                 .map(|one| one.count)
                 .sum()
         };
+
         // After a restore, members of an earlier list may have entered.
         let listed = broadcast.listed.unwrap_or(0).max(journey.started);
         let to_enter = batch.and_then(|batch| batch.counts).map_or(0, |results| {
@@ -47,6 +49,7 @@ impl Progress {
             Some(_) => 0,
             None => before_email + unsettled,
         };
+
         Progress {
             counts: v1::BroadcastCounts {
                 entered: journey.started,

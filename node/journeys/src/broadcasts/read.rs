@@ -36,6 +36,7 @@ async fn to_proto(
         (BroadcastState::Sending, Some(batch)) => (BroadcastState::Sending, &batch.note),
         (state, _) => (state, &broadcast.note),
     };
+
     v1::Broadcast {
         name: broadcast.name.clone(),
         state: state.into(),

@@ -28,6 +28,7 @@ pub(super) fn complete(
                 *name != content.audience && state.audiences.get(space, name).is_some()
             });
         }
+
         content.exclude.extend(original.exclude);
         content.once_per_address |= original.once_per_address;
         if content.template.is_empty() {
@@ -37,6 +38,7 @@ pub(super) fn complete(
             content.topic = original.topic;
         }
     }
+
     content.exclude.sort();
     content.exclude.dedup();
     Ok(content)

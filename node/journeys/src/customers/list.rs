@@ -55,6 +55,7 @@ pub(super) async fn list(
     let start = Walk::new(call, &search.subject, &request.page_token)?;
     let first = api.shards.of(start.from);
     let count = api.shards.count();
+
     let mut page = v1::ListCustomersResponse::default();
     for number in call.shards(first, count) {
         let walk = start.in_shard(number, count);
@@ -64,6 +65,7 @@ pub(super) async fn list(
             page.next_page_token = walk.token();
             break;
         }
+
         let part = v1::ListCustomersRequest {
             page_size: room as u32,
             page_token: walk.token(),
@@ -77,6 +79,7 @@ pub(super) async fn list(
         };
         let call = call.of_shard(number);
         let part = api.owners.read(&call, number, &part, None, here, rpc::customers::List).await?;
+
         if request.count_only {
             // A node that runs an earlier release returns the customers instead.
             page.count += part.count + part.customers.len() as u64;
@@ -88,6 +91,7 @@ pub(super) async fn list(
             break;
         }
     }
+
     page.progress = progress(&page.next_page_token);
     Ok(page)
 }
@@ -119,6 +123,7 @@ fn scan(
             ControlFlow::Continue(())
         }
     };
+
     let (candidates, unread) = search.candidates(shard, walk);
     let mut is_over = false;
     for (hash, is_certain) in candidates {
@@ -135,6 +140,7 @@ fn scan(
             is_over |= add(&mut page, state).is_break() || walk.is_late();
         }
     }
+
     page.next_page_token = match unread.map(|hash| walk.at(hash)) {
         None => String::new(),
         Some(rest) if is_over => rest.token(),
@@ -195,6 +201,7 @@ impl Search {
         let needle = Finder::new(rarest.unwrap_or_default());
         let is_exact = !self.words.iter().any(|word| word.contains('='));
         let workspace = workspace_hash(self.workspace.as_bytes());
+
         let blocks = tables.customers.blocks.iter();
         let mut found = Vec::new();
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
@@ -210,6 +217,7 @@ impl Search {
                 found[start..].sort_unstable();
             }
         }
+
         let unread = tables.unread(Part::Customers);
         found.dedup_by_key(|(hash, _)| *hash);
         found.retain(|(hash, _)| *hash >= from && unread.is_none_or(|end| *hash < end));
@@ -222,6 +230,7 @@ impl Search {
         if self.words.is_empty() {
             return Some(attributes);
         }
+
         let mut found = vec![false; self.words.len()];
         let mut look = |name: &str, value: &str| {
             let value = fold(value);
@@ -236,6 +245,7 @@ impl Search {
             }
             any
         };
+
         for identifier in &customer.identifiers {
             look(&identifier.name, &identifier.value);
         }
@@ -264,6 +274,7 @@ fn summary(
         .map(|(name, one)| (name.clone(), shorten(&one.value.to_text())));
     let journeys: BTreeSet<String> =
         customer.runs.iter().filter(|run| run.is_active()).map(|run| run.journey.clone()).collect();
+
     let consent = catalog.map(|catalog| catalog.consent(&state.workspace, customer));
     let unsubscribed = match &consent {
         Some(consent) => consent.unsubscribed_at.is_some() && !consent.phone_only,
@@ -271,6 +282,7 @@ fn summary(
     };
     // The signal that starts a broadcast is not in the trace.
     let broadcasts = customer.runs.iter().filter(|run| of_journey(&run.journey).is_some());
+
     v1::CustomerSummary {
         identifiers: customer.identifiers.iter().map(identifier_to).collect(),
         name: shorten(&name(customer)),

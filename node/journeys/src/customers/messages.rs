@@ -108,6 +108,7 @@ impl MessagesService {
         if request.customer.is_none() {
             return Box::pin(self.recipients(&call, space, &request, size)).await;
         }
+
         let key = identifier("customer", request.customer.clone())?;
         let from = page_token::read::<Token>(&request.page_token)?
             .map(|token| (token.created_at, token.id));
@@ -121,6 +122,7 @@ impl MessagesService {
             };
             Box::pin(CustomersService::from(self.api.clone()).get(call, lookup)).await?;
         }
+
         messages.retain(|one| {
             matches(one, request.only()) && from.is_none_or(|from| place(one) <= from)
         });
@@ -165,6 +167,7 @@ impl MessagesService {
         {
             return self.left_out(call, broadcast, request, part).await;
         }
+
         let has_results = state
             .batches
             .get(broadcast.batch)
@@ -179,6 +182,7 @@ impl MessagesService {
             ..Default::default()
         };
         let page = list::list(&self.api, entered, call).await?;
+
         let reads = stream::iter(page.executions).map(|execution| async move {
             let key = identifier_from(execution.customer.clone().unwrap_or_default());
             let all = Box::pin(self.messages(call, space, &key)).await?;
@@ -216,6 +220,7 @@ impl MessagesService {
         let page =
             at_catalog_owner(&self.api, call, rpc::batches::ListResults, None, &wanted, here)
                 .await?;
+
         let messages =
             page.results.into_iter().filter(|one| one.customer.is_some()).map(|member| {
                 MessageRecord {
@@ -233,6 +238,7 @@ impl MessagesService {
                     ..MessageRecord::default()
                 }
             });
+
         // History has the full record, except after a cancellation or below feature level 10.
         let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
             let key = identifier_from(listed.customer.clone().unwrap_or_default());

@@ -80,6 +80,7 @@ pub(crate) fn customer_to(
         };
         (name.clone(), info)
     });
+
     let run = |r: &Run| v1::CustomerRun {
         execution: r.id(workspace, &customer.key).to_string(),
         journey: r.journey.clone(),
@@ -92,10 +93,12 @@ pub(crate) fn customer_to(
     };
     let mut runs = archived::runs(api.catalog.newest().workspace_or_empty(workspace), customer);
     runs.extend(customer.runs.iter().map(run));
+
     let waiting = customer.awaited_journeys().into_iter().filter_map(|journey| {
         let since = customer.waiting_for(&journey).find(|w| w.entry.is_some())?.at.0;
         Some(v1::WaitingEntry { journey, since })
     });
+
     v1::GetCustomerResponse {
         waiting_entries: waiting.collect(),
         identifiers: customer.identifiers.iter().map(identifier_to).collect(),

@@ -138,6 +138,7 @@ impl TextBlock {
         if fingerprints(needle.needle()).any(|one| memmem::find(known, one.as_bytes()).is_none()) {
             return;
         }
+
         let column = match searched {
             Searched::Identifiers => &self.identifiers,
             Searched::Values => &self.values,

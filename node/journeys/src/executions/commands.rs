@@ -45,6 +45,7 @@ impl Order {
                 ));
             }
         }
+
         let reference = request.execution.clone().unwrap_or_default();
         let target = target(request.execution)?;
         // Use the reference as it was given, so that a retry has the same content.
@@ -102,6 +103,7 @@ impl ExecutionsService {
         shard.group.read_index(call.until).await.map_err(|e| {
             errors::with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string())
         })?;
+
         let target = order.target.at(call);
         let found = match as_it_is(&shard, &target) {
             Err(status) if is_redirect(&status) => {
@@ -124,6 +126,7 @@ impl ExecutionsService {
                 "the execution ended before its customer was merged, and can no longer be changed";
             return Err(status_of(Reply::Refused(why.into())));
         }
+
         let customer = CustomerKey::new(&found.workspace, found.customer.customer.key.clone());
         let input = Input::Command {
             execution: ExecutionKey {
@@ -138,6 +141,7 @@ impl ExecutionsService {
             Reply::Receipt(receipt) => receipt,
             other => return Err(status_of(other)),
         };
+
         if let Some(at) = receipt.position
             && !applied(&shard, at.index, call.answer_by()).await
         {

@@ -162,6 +162,7 @@ impl Filter {
         if !self.parts.iter().any(|part| part.needs_customer(e)) {
             return Ok(true);
         }
+
         let bucket = match known {
             Some((of, bucket)) if *of == hash => bucket.clone(),
             _ => read::bucket(shard, hash)?.0,
@@ -170,6 +171,7 @@ impl Filter {
         let Some(found) = customer_of(&bucket, &self.workspace, &e.customer) else {
             return Ok(false);
         };
+
         let now = sojourn_engine::clock::wall();
         let view = shard.context.view();
         let customer = if self.parts.iter().all(|part| part.wire.audiences.is_empty()) {
@@ -177,8 +179,7 @@ impl Filter {
         } else {
             membership::current(shard, &index(&view, &self.workspace), hash, found, now)?
         };
-        let mut parts = self.parts.iter();
-        Ok(parts.all(|part| {
+        Ok(self.parts.iter().all(|part| {
             let batches = &part.wire.batches;
             let record = (hash, &*found.customer);
             part.customer(&customer, e, view.version_of(&self.workspace, e), now)

@@ -58,6 +58,7 @@ pub(super) async fn timeline(
     let positions = token.into_iter().flat_map(|token| token.records.0);
     let mut tokens: BTreeMap<u64, String> = positions.map(|at| (at.hash.0, at.token)).collect();
     let (id, records) = records(service, call, request, asked).await?;
+
     let page_of = |record: &Identifier| {
         let hash = customer_hash(workspace, record);
         let mut options = request.options;
@@ -76,6 +77,7 @@ pub(super) async fn timeline(
         async move { (hash, read(api, &call, &part).await) }
     };
     let pages: Vec<_> = records.iter().map(page_of).collect();
+
     let mut sources = Vec::new();
     let mut position = None;
     for (index, (hash, page)) in futures::future::join_all(pages).await.into_iter().enumerate() {
@@ -90,6 +92,7 @@ pub(super) async fn timeline(
             entries: page.entries.into_iter().zip(page.entry_tokens).collect(),
         });
     }
+
     let entries = merge(&mut sources, &mut tokens, asked.page, request.newest_first);
     let has_more = sources.iter().any(|s| s.has_more || !s.entries.is_empty());
     let positions = tokens.into_iter().map(|(hash, token)| RecordToken { hash: Hex(hash), token });
@@ -151,6 +154,7 @@ fn merge(
         if sources.iter().any(|s| s.has_more && s.entries.is_empty()) {
             break;
         }
+
         // At equal times, a merged record comes before the one that adopted it.
         let heads = sources.iter().enumerate().filter_map(|(index, source)| {
             Some((source.entries.front()?.0.at, std::cmp::Reverse(index)))

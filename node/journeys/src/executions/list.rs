@@ -77,10 +77,12 @@ pub async fn list(
     let bare =
         v1::ListExecutionsRequest { page_size: 0, page_token: String::new(), ..request.clone() };
     let filter_hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
+
     require_level(api, request.filter.as_ref())?;
     require_audiences(api, &request.workspace, request.filter.as_ref())?;
     let filter = Filter::of_list(request.clone()).await?;
     let filter = &Arc::new(filter.with_linked(api, call).await?);
+
     let by = v1::ExecutionOrder::try_from(request.order)
         .map_err(|_| errors::invalid_field("order", "expected started, entered, ended or due"))?;
     let descending = request.descending;
@@ -94,6 +96,7 @@ pub async fn list(
             "it needs an order: started, entered, ended or due",
         ));
     }
+
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let (first, mut after) = token.map_or((0, None), |t| (t.shard, Some(t.after)));
     let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
@@ -111,6 +114,7 @@ pub async fn list(
                 ..Default::default()
             });
         }
+
         let here = |shard: Arc<Shard>, _| async move {
             let filter = filter.clone();
             // history may have to be read from disk
@@ -126,6 +130,7 @@ pub async fn list(
                 ..Default::default()
             })
         };
+
         let part = v1::ListExecutionsRequest {
             page_size: u32::try_from(room).unwrap_or(u32::MAX),
             page_token: from.map(at).encode(),
@@ -133,6 +138,7 @@ pub async fn list(
         };
         let call = &call.of_shard(number);
         let part = api.owners.read(call, number, &part, None, here, rpc::executions::List).await?;
+
         bytes += bytes_of(&part.executions);
         if !executions.is_empty() && bytes > limits::PAGE_BYTES {
             // The next page reads this shard again.
@@ -226,12 +232,9 @@ fn walk_to(
     let mut known: Option<(u64, Arc<Bucket>)> = None;
     loop {
         let (slots, next) = slots(shard, after.unwrap_or_default().0..=last_hash, SCAN);
-        let (Some((first, _)), Some((last, _))) = (slots.first(), slots.last()) else {
-            return Ok(None);
-        };
-        let first = *first;
-        let last = *last;
-        let all = next.is_none();
+        let Some(&(first, _)) = slots.first() else { return Ok(None) };
+        let last = slots.last().map_or(first, |(hash, _)| *hash);
+
         let lowest = after.unwrap_or_default().max((first, 0, 0));
         let mut end = (last, u64::MAX, u32::MAX);
         let mut executions = Vec::new();
@@ -243,6 +246,7 @@ fn walk_to(
             }
             executions.retain(|e| filter.covers(&e.workspace));
         }
+
         let wanted = |place: &ListPosition| after.is_none_or(|a| *place > a) && *place <= end;
         let mut places: HashSet<ListPosition> = executions.iter().map(|e| e.key).collect();
         for (hash, slot) in slots.into_iter().take_while(|(hash, _)| *hash <= end.0) {
@@ -262,10 +266,12 @@ fn walk_to(
                 }));
             }
         }
+
         executions.retain(|e| wanted(&e.key) && filter.execution(&e.execution));
         // An execution that ended between the two reads appears twice. Keep the ended copy.
         executions.sort_by_key(|e| e.key);
         executions.dedup_by(|b, a| a.key == b.key && a.execution.customer == b.execution.customer);
+
         for found in executions {
             let place = found.key;
             let e = found.execution;
@@ -280,7 +286,8 @@ fn walk_to(
                 return Ok(Some(place));
             }
         }
-        if all && end == (last, u64::MAX, u32::MAX) {
+
+        if next.is_none() && end == (last, u64::MAX, u32::MAX) {
             return Ok(None);
         }
         after = Some(end);

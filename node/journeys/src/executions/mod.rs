@@ -56,6 +56,7 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
         let before = read::signals_before(shard, customer, found.hash, &found.execution);
         why = explain(&before.map_err(|e| unreadable(&e))?);
     }
+
     let mut response = why_to(&found.workspace, &found.execution, found.journey_state(), &why);
     if found.execution.is_ended() {
         let journey = &found.execution.journey;
@@ -64,6 +65,7 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
             refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
         response.refused_entry = refusal.map_err(|e| unreadable(&e))?.unwrap_or_default();
     }
+
     let view = found.shard.view();
     let workspace = view.workspace(&found.workspace);
     if let Some(allowance) = workspace.and_then(|w| w.allowance.as_ref()) {

@@ -98,6 +98,7 @@ pub(crate) async fn ordered(
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let after =
         token.map(|token| Rank { without: token.without, time: token.time, place: token.place });
+
     // Once this node's shards have a page between them, the rest need to read only executions that
     // can displace those.
     let best = Arc::new(Mutex::new(Vec::<Rank>::new()));
@@ -117,6 +118,7 @@ pub(crate) async fn ordered(
             })
         })
     };
+
     let parts = every_shard(api, call, request, here, rpc::executions::List).await;
     let (parts, missing_shards) = match parts {
         Err(status)
@@ -135,11 +137,13 @@ pub(crate) async fn ordered(
         let shard = u16::try_from(*missing).unwrap_or(u16::MAX);
         return Err(api.owners.not_owner(shard));
     }
+
     let mut all = Vec::new();
     for e in parts.into_iter().flat_map(|part| part.executions) {
         all.push((shown_rank(order, &e)?, e));
     }
     all.sort_by_key(|(rank, _)| *rank);
+
     let mut bytes = 0;
     let room = all.iter().take(page).take_while(|(_, e)| {
         bytes += e.encoded_len();
@@ -148,6 +152,7 @@ pub(crate) async fn ordered(
     let shown = room.count().max(1).min(all.len());
     let more = shown < all.len() || shown == page;
     all.truncate(shown);
+
     let token = all.last().filter(|_| more).map(|(rank, _)| Token {
         without: rank.without,
         time: rank.time,
@@ -203,6 +208,7 @@ fn first(
 ) -> Result<BTreeMap<Rank, v1::Execution>, Status> {
     let view = shard.view();
     let workspace = view.workspace(&filter.workspace);
+
     let mut first = BTreeMap::new();
     let mut after = after;
     while first.len() < room {
@@ -211,6 +217,7 @@ fn first(
             select(shard, filter, until, |found| lowest(found, order, (after, cutoff), wanted));
         let mut ranked = ranked?.ok_or_else(|| unfinished(shard, filter))?;
         after = ranked.iter().map(|(rank, _)| *rank).max();
+
         ranked.sort_unstable_by_key(|(rank, hash)| (*hash, *rank));
         for same in ranked.chunk_by(|a, b| a.1 == b.1) {
             let hash = same[0].1;
@@ -249,11 +256,13 @@ fn lowest(
         if (timed.without, timed.time) > bar {
             return;
         }
+
         let place = row.id();
         let one = (Rank { place, ..timed }, row.hash());
         if after.is_some_and(|after| one.0 <= after) {
             return;
         }
+
         if lowest.len() < count {
             lowest.push(one);
             return;

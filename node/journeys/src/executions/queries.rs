@@ -49,6 +49,7 @@ pub(super) async fn list(
         let journeys = request.filter.iter().flat_map(|filter| &filter.journeys);
         warnings = unknown_journeys(api, space, journeys.chain([&request.journey]));
     }
+
     let sent = std::mem::take(&mut request.identifiers);
     let reached = reached_by(api, &call, space, "identifiers", &sent).await?;
     if !reached.is_empty() {
@@ -61,6 +62,7 @@ pub(super) async fn list(
         }
         customers.extend(reached.iter().map(|customer| identifier_to(&customer.key)));
     }
+
     let mut page = list::list(api, request, &call).await?;
     if !reached.is_empty() {
         // The filter also matches other customers whose signals have carried one of these keys.
@@ -136,6 +138,7 @@ pub async fn reached_by(
     let Some(first) = sent.first() else {
         return Ok(Vec::new());
     };
+
     let view = api.catalog.newest();
     let Some(settings) = view.identity(workspace) else {
         return Ok(vec![Customer::new(first.clone())]);
@@ -145,6 +148,7 @@ pub async fn reached_by(
         // A signal with only placeholders is refused, but a query just finds nothing.
         Ok(None) | Err(_) => vec![first.clone()],
     };
+
     let mut reached: Vec<Customer> = Vec::new();
     for connecting in &route {
         if reached.iter().any(|ours| ours.owns(connecting)) {

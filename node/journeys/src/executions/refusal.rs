@@ -86,6 +86,7 @@ fn latest(
         if decision.workspace != customer.workspace || decision.customer != customer.customer.key {
             return Ok(true);
         }
+
         let parts = decision.parts.iter().filter(|part| {
             (journey.is_empty() || part.journey == journey)
                 && (instance.is_none() || part.instance.as_deref() == instance)

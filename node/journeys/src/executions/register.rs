@@ -27,6 +27,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         ClearIncident => ExecutionsService::clear_incident, Receiver, ExecutionsAct;
         GetReceipt => ExecutionsService::get_receipt, Receiver, SignalsSend;
     });
+
     let watches = WatchService {
         api: registry.api.clone(),
         forwarded: Arc::new(Semaphore::new(limits::WATCHES_HANDED)),
@@ -34,6 +35,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, watches => executions {
         Watch => watch::watch, Receiver, ExecutionsRead;
     });
+
     registry.api.router.read_timelines_with(|api, request| {
         Box::pin(async move { timeline::read(&api, &CallContext::internal(), &request).await })
     });

@@ -58,12 +58,12 @@ impl Block for Executions {
     }
 
     fn add(&mut self, hash: u64, entry: Entry, known: &mut Standings) {
-        let number = known.numbers.entry(entry.standing);
-        let number = number.or_insert_with_key(|(workspace, standing)| {
-            known.workspaces.push(workspace.clone());
-            known.all.push(standing.clone());
-            known.all.len() as u32 - 1
-        });
+        let number =
+            known.numbers.entry(entry.standing).or_insert_with_key(|(workspace, standing)| {
+                known.workspaces.push(workspace.clone());
+                known.all.push(standing.clone());
+                known.all.len() as u32 - 1
+            });
         self.hashes.push(hash);
         self.ids.push(entry.id);
         self.standings.push(*number);
@@ -178,6 +178,7 @@ pub(super) fn select<T>(
             is_partial: tables.unread(part).is_some(),
         }));
     }
+
     let mut table = Table::<Executions>::default();
     let mut rows = Executions::default();
     let stopped = walk(shard, filter, None, until, |place, execution| {

@@ -53,6 +53,7 @@ impl Asked {
             0 => limits::PAGE,
             n => n.min(limits::PAGE_MAX),
         };
+
         let reference = request.execution.clone().unwrap_or_default();
         // Tie the token to its reference, since using it with another would skip entries.
         let what = v1::TimelineRequest {
@@ -63,6 +64,7 @@ impl Asked {
         let mut whose = reference.encode_to_vec();
         whose.extend(what.encode_to_vec());
         let filter = xxhash_rust::xxh3::xxh3_64(&whose);
+
         let mut kinds = Vec::new();
         for (i, kind) in request.kinds.iter().enumerate() {
             let kind = v1::TimelineKind::try_from(*kind)
@@ -73,6 +75,7 @@ impl Asked {
                 errors::invalid_field(&field(), "expected moves, signals, actions or by hand")
             })?);
         }
+
         let target = target(request.execution.clone())?;
         let record = request
             .record
@@ -83,6 +86,7 @@ impl Asked {
         if record.is_some() && reference.id.is_empty() && !reference.journey.is_empty() {
             return Err(errors::invalid_field("record", "select the execution by its ID"));
         }
+
         Ok(Asked {
             whole_customer: reference.id.is_empty() && reference.journey.is_empty(),
             target,
@@ -144,10 +148,10 @@ fn timeline(
     asked: &Asked,
     after: Option<(u64, u32)>,
 ) -> Result<v1::TimelineResponse, Status> {
-    let page = asked.page;
+    let page_size = asked.page;
     let filter = asked.filter;
     let target = &asked.target;
-    let (found, only) = match &asked.record {
+    let (found, execution) = match &asked.record {
         Some(record) => (find_record(shard, seen, record, &target.workspace)?, target.id),
         None if asked.whole_customer => (find_customer(shard, seen, target)?, None),
         None => {
@@ -156,14 +160,16 @@ fn timeline(
             (found.into(), Some(id))
         }
     };
+
     let from = match after {
         Some((index, _)) if !asked.newest_first => index.max(found.customer.first_index),
         _ => found.customer.first_index,
     };
     let is_wanted = |decision: &Decision, part: &DecisionPart| {
-        only.is_none_or(|id| decision.execution_id(part) == id)
+        execution.is_none_or(|id| decision.execution_id(part) == id)
     };
-    let mut shown: VecDeque<((u64, u32), usize, Decision)> = VecDeque::new();
+
+    let mut decisions: VecDeque<((u64, u32), usize, Decision)> = VecDeque::new();
     let mut bytes = 0;
     let mut more = false;
     let read = read::records_while(&*found.shard, found.hash, from, |record| {
@@ -173,6 +179,7 @@ fn timeline(
             Some(after) if !asked.newest_first && place <= after => return Ok(true),
             _ => {}
         }
+
         let decision = Decision::decode(&record.bytes)?;
         if decision.customer != found.customer.customer.key || decision.workspace != found.workspace
         {
@@ -182,49 +189,52 @@ fn timeline(
             return Ok(true);
         }
         let concerns = |part: &DecisionPart| is_wanted(&decision, part);
-        if only.is_some() && !decision.parts.iter().any(concerns) {
+        if execution.is_some() && !decision.parts.iter().any(concerns) {
             return Ok(true);
         }
         let is = |kind: &v1::TimelineKind| is_of(*kind, &decision, concerns);
         if !asked.kinds.is_empty() && !asked.kinds.iter().any(is) {
             return Ok(true);
         }
+
         let size = record.bytes.len();
-        if !asked.newest_first && !shown.is_empty() && bytes + size > limits::PAGE_BYTES {
+        if !asked.newest_first && !decisions.is_empty() && bytes + size > limits::PAGE_BYTES {
             more = true;
             return Ok(false);
         }
         bytes += size;
-        shown.push_back((place, size, decision));
+        decisions.push_back((place, size, decision));
         if asked.newest_first {
             // Records can only be read oldest first, so keep just the last page.
-            while shown.len() > page || (shown.len() > 1 && bytes > limits::PAGE_BYTES) {
-                bytes -= shown.pop_front().map_or(0, |(_, size, _)| size);
+            while decisions.len() > page_size || (decisions.len() > 1 && bytes > limits::PAGE_BYTES)
+            {
+                bytes -= decisions.pop_front().map_or(0, |(_, size, _)| size);
                 more = true;
             }
             return Ok(true);
         }
-        more = shown.len() >= page;
+        more = decisions.len() >= page_size;
         Ok(!more)
     });
     read.map_err(|e| unreadable(&e))?;
     if asked.newest_first {
-        shown.make_contiguous().reverse();
+        decisions.make_contiguous().reverse();
     }
+
     let token = |&((index, sub), ..): &((u64, u32), usize, Decision)| {
         let filter = Hex(filter);
         Token { filter, index, sub }.encode()
     };
     let shard = found.shard.number;
-    let entries = shown.iter().map(|((index, _), _, decision)| {
+    let entries = decisions.iter().map(|((index, _), _, decision)| {
         entry(decision, shard, *index, |part| is_wanted(decision, part))
     });
     Ok(v1::TimelineResponse {
         entries: entries.collect(),
-        next_page_token: shown.back().filter(|_| more).map(token).unwrap_or_default(),
+        next_page_token: decisions.back().filter(|_| more).map(token).unwrap_or_default(),
         position: Some(found.position),
         entry_tokens: match asked.record {
-            Some(_) => shown.iter().map(token).collect(),
+            Some(_) => decisions.iter().map(token).collect(),
             None => Vec::new(),
         },
     })
@@ -299,6 +309,7 @@ pub fn entry(
             fate: Some(fate_to(p.fate())),
         })
         .collect();
+
     v1::TimelineEntry {
         position: Some(v1::Position { shard: shard.into(), index }),
         decision: decision.id.to_string(),

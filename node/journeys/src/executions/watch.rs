@@ -104,10 +104,12 @@ pub(super) async fn watch(
         customer,
         execution,
     };
+
     let room = if call.forwarded { &service.forwarded } else { &api.watches };
     let Ok(place) = room.clone().try_acquire_owned() else {
         return Err(errors::overloaded("overloaded_watches", WATCH_AGAIN));
     };
+
     let (tx, rx) = mpsc::channel(AHEAD);
     let shards: Vec<u16> = match call.shard.or_else(|| filter.shard(api)) {
         Some(shard) if shard < api.shards.count() => vec![shard],
@@ -120,6 +122,7 @@ pub(super) async fn watch(
         // The task ends when the stream is dropped, which closes its sender.
         tokio::spawn(watch.clone().follow(shard));
     }
+
     // An open watch would keep a stopping node's connection alive.
     let open = futures::StreamExt::take_until(
         ReceiverStream::new(rx),
@@ -200,6 +203,7 @@ impl Watch {
         if !self.begin(started, first).await {
             return Ended::Unwanted;
         }
+
         let mut version = self.api.topology.version();
         loop {
             let received = tokio::select! {
@@ -213,6 +217,7 @@ impl Watch {
                     }
                 }
             };
+
             let what = match received {
                 Ok(seen) => {
                     let d = &seen.decision;
@@ -255,6 +260,7 @@ impl Watch {
         let Some(connection) = connection else {
             return Ended::Lost(false);
         };
+
         let call = self.call.of_shard(shard);
         let mut onward = call.onward(self.api.topology.me, self.request.clone());
         // A watch has no deadline.
@@ -268,6 +274,7 @@ impl Watch {
         let Ok(opened) = opened else {
             return Ended::Lost(false);
         };
+
         let mut source = opened.into_inner();
         let mut followed = false;
         loop {

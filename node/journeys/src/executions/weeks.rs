@@ -40,6 +40,7 @@ impl ExecutionsService {
             );
             request.time_zone = found?.time_zone;
         }
+
         let mut all = empty(&request)?;
         let by_event_time = api.catalog.level().has(Feature::Corrections);
         let here = |shard: Arc<Shard>, until| {
@@ -51,6 +52,7 @@ impl ExecutionsService {
         };
         let method = rpc::executions::CountByWeek;
         let (parts, missing_shards) = every_shard(api, &call, &request, here, method).await?;
+
         all.missing_shards = missing_shards;
         for mut part in parts {
             all.at_least |= part.at_least;
@@ -80,6 +82,7 @@ fn count(
     bounds.sort_unstable();
     bounds.dedup();
     let slice = |at: i64| bounds.partition_point(|bound| *bound <= at);
+
     let mut journeys = BTreeMap::new();
     let standings: Vec<(usize, bool)> = found
         .standings()
@@ -90,6 +93,7 @@ fn count(
             (journey, standing.outcome == "converted")
         })
         .collect();
+
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
     found.each(|row| {
         let (journey, is_converted) = standings[row.standing];
@@ -104,6 +108,7 @@ fn count(
             counts[slice(due)].due += 1;
         }
     });
+
     for period in periods(&mut all) {
         let within = slice(period.from)..slice(period.to);
         for (journey, number) in &journeys {

@@ -72,6 +72,7 @@ impl Indexer {
         let mut stale = 0;
         let mut built = 0;
         let mut bytes = 0;
+
         for shard in self.api.shards.all() {
             // Only owners answer queries, and another replica's history may have gaps.
             if !matches!(*shard.group.role().borrow(), Role::Owner { .. }) {
@@ -88,6 +89,7 @@ impl Indexer {
                 behind.push((shard, indexes.clone()));
             }
         }
+
         if stale <= SMALL_BACKLOG {
             behind.retain(|(_, indexes)| !indexes.tables.lock().is_built());
         }
@@ -95,6 +97,7 @@ impl Indexer {
         if behind.is_empty() || bytes >= self.max_bytes {
             return Ok(());
         }
+
         behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().backlog()));
         let start = Instant::now();
         let is_busy = stale < changed * SUBSIDED;
@@ -103,6 +106,7 @@ impl Indexer {
             let may_reread = !is_busy || (is_rested && start.elapsed() < BUSY_ROUND);
             (may_reread || !is_built) && start.elapsed() < ROUND && !self.api.closing.is_cancelled()
         };
+
         background::run(|| {
             for (shard, indexes) in &behind {
                 advance(shard, indexes, has_time);

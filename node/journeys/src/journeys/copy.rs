@@ -35,6 +35,7 @@ impl JourneysService {
         if !workspaces::exists(&self.api, &self.api.catalog.state(), space) {
             return Err(no_workspace(space));
         }
+
         let (text, tests) = self.source_texts(from, request)?;
         let name = &request.journey;
         let target = published(&self.api, space, name).ok();
@@ -63,6 +64,7 @@ impl JourneysService {
             );
             return Err(with_reason(Code::AlreadyExists, "already_exists", text));
         }
+
         let templates = match &journey {
             Some(journey) => {
                 Box::pin(copy_templates::copy(&self.api, call, request, journey, &text)).await?
@@ -110,6 +112,7 @@ impl JourneysService {
             let text = format!("journey {name} has no {what} in workspace {from}");
             with_reason(Code::NotFound, "not_found", text)
         };
+
         if request.from_draft {
             if request.version != 0 {
                 let why = "copy either a version or the draft, not both";
@@ -119,13 +122,14 @@ impl JourneysService {
             let draft = all.get(from, name).ok_or_else(|| missing("draft".into()))?;
             return Ok((draft.text.clone(), draft.tests.clone()));
         }
+
         let journey = published(&self.api, from, name)?;
         let number = match request.version {
             0 => journey.live,
             number => number,
         };
-        let version = journey.versions.get(&number);
-        let version = version.ok_or_else(|| missing(format!("version {number}")))?;
+        let version =
+            journey.versions.get(&number).ok_or_else(|| missing(format!("version {number}")))?;
         Ok((version.text.clone(), version.tests.clone()))
     }
 

@@ -35,6 +35,7 @@ pub(super) async fn copy(
     let may_save =
         call.caller.require(&api.catalog.access(), Permission::JourneysPublish, space).is_ok();
     let with_history = api.require(Feature::TemplateHistory).is_ok();
+
     let mut copied = Vec::new();
     let mut kept = Vec::new();
     if may_save {
@@ -49,10 +50,12 @@ pub(super) async fn copy(
             kept.extend((is_taken && !is_current).then(|| name.clone()));
             continue;
         }
+
         kept.extend(copy_pictures(api, call, request, &original.text).await?);
         if is_current {
             continue;
         }
+
         let new = CatalogDraft {
             workspace: space.to_owned(),
             journey: name.clone(),
@@ -73,6 +76,7 @@ pub(super) async fn copy(
             copied.push(name.clone());
         }
     }
+
     copied.sort();
     kept.sort();
     kept.dedup();
@@ -94,6 +98,7 @@ async fn copy_pictures(
         .of(workspace(&request.from_workspace)?)
         .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.journey)))
         .collect();
+
     let mut kept = Vec::new();
     for picture in used {
         let put = v1::PutPictureRequest {

@@ -17,6 +17,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
     if !compiled.has_date_entries() {
         return;
     }
+
     let types = api.shards.signal_types.types(space).types;
     let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example(seen))));
     for (index, rule) in compiled.entry.iter().enumerate() {
@@ -26,6 +27,7 @@ pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Check
         else {
             continue;
         };
+
         let (line, column) = position::of(text, "entry", index);
         warnings.push(Problem {
             path: format!("entry[{index}].date"),

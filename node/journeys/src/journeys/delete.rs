@@ -27,6 +27,7 @@ impl JourneysService {
             return Ok(v1::DeleteJourneyResponse {});
         }
         self.nobody_inside(call, space, request).await?;
+
         if request.version > 0 {
             if journey.open_versions().any(|v| v.version == request.version) {
                 let text =
@@ -41,6 +42,7 @@ impl JourneysService {
             self.mark(call, space, request, None).await?;
             return Ok(v1::DeleteJourneyResponse {});
         }
+
         let position = self.mark(call, space, request, None).await?;
         // A customer may have entered since the count. Keep half of the time for undoing the
         // deletion.
@@ -72,6 +74,7 @@ impl JourneysService {
         let state = earlier.map_or(Draining, |j| state_to(j.state));
         let deleted = earlier.is_none();
         let key = (space.to_owned(), request.journey.clone());
+
         let changed = self.api.catalog.change(actor(&request.actor)?, call.left(), |now| {
             if !now.journeys.contains_key(&key) {
                 return Err(format!("no journey {} was published", key.1));

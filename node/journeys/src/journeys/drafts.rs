@@ -95,6 +95,7 @@ pub fn saving(
     if now.map_or(0, |now| now.revision) != expected {
         return Ok(TextEdit::Conflict);
     }
+
     let count = drafts.of(&draft.workspace).count();
     if now.is_none() && count >= limits::DRAFTS {
         return Err(format!(

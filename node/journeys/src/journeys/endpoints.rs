@@ -78,6 +78,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
         return Err(errors::invalid_field("endpoint.name", why));
     }
     validate_url("endpoint.url", &endpoint.url)?;
+
     if !endpoint.secret_env.is_empty() && !endpoint.secret_file.is_empty() {
         return Err(errors::invalid_field(
             "endpoint.secret_file",
@@ -91,6 +92,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
         };
         return Err(errors::invalid_field(field, why));
     }
+
     if endpoint.timeout_ms > 120_000 {
         return Err(errors::invalid_field("endpoint.timeout_ms", "expected at most 120000"));
     }
@@ -110,6 +112,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
             ),
         ));
     }
+
     let rate = endpoint.rate;
     if rate != 0.0 && !(RATE_LEAST..=RATE_MOST).contains(&rate) {
         return Err(errors::invalid_field(
@@ -137,6 +140,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
             format!("expected at most {BREAKER_PAUSE_MS_MOST}"),
         ));
     }
+
     Ok(v1::Endpoint { put_at: clock::wall().0, disabled: None, ..endpoint })
 }
 
@@ -221,6 +225,7 @@ pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::Unbounde
     while let Some(gone) = gone.recv().await {
         // An older owner would save the endpoint again instead of disabling it.
         api.catalog.level().wait_for(Feature::DisabledEndpoints).await;
+
         let is_as_it_was = || {
             let view = api.catalog.newest();
             let workspace = view.workspace(&gone.workspace);

@@ -65,6 +65,7 @@ async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Ou
         let Some(until) = batch.iter().map(|waiter| waiter.until).max() else {
             continue;
         };
+
         // A request to an owner that has gone silent must not hold up the queue once another node
         // takes over.
         let owner = api.membership.catalog_owner();
@@ -73,11 +74,12 @@ async fn forward(api: Arc<ApiContext>, mut backlog: Backlog<EntryReservation, Ou
                 tokio::time::sleep(PAUSE).await;
             }
         };
-        let outcomes = tokio::select! {
+        let response = tokio::select! {
             outcomes = ask_owner(&api, &batch) => outcomes,
             () = given_up => Err("the catalog's owner did not respond in time".to_owned()),
         };
-        let outcomes = outcomes.unwrap_or_else(|why| vec![Err(why); batch.len()]);
+        let outcomes = response.unwrap_or_else(|why| vec![Err(why); batch.len()]);
+
         for (waiter, outcome) in batch.into_iter().zip(outcomes) {
             waiter.respond(outcome);
         }
@@ -89,11 +91,11 @@ async fn ask_owner(
     batch: &[Waiter<EntryReservation, Outcome>],
 ) -> Result<Vec<Outcome>, String> {
     let membership = &api.membership;
-    let owner = membership.catalog_owner();
-    let owner = owner.ok_or("the catalog has no owner")?;
+    let owner = membership.catalog_owner().ok_or("the catalog has no owner")?;
     let channel = membership.transport.channel(owner);
     let mut peer = NodesClient::new(channel.map_err(|error| error.to_string())?);
     let message = |status: tonic::Status| status.message().to_owned();
+
     // An owner that runs 0.2.0 takes one reservation per request.
     if !api.catalog.level().has(Feature::ReservationBatches) {
         let mut requests = Vec::new();
@@ -108,6 +110,7 @@ async fn ask_owner(
         }
         return Ok(join_all(requests).await);
     }
+
     let now = Instant::now();
     let wanted = Vec::from_iter(batch.iter().map(|waiter| WantedEntry {
         reservation: waiter.request.encode_to_vec().into(),

@@ -61,6 +61,7 @@ pub async fn present(
         let counters = of_shard(api, call, shard, workspace, journey).await;
         (shard, counters)
     });
+
     let mut all = Tally::default();
     let mut positions = Vec::new();
     let mut missing = Vec::new();
@@ -130,6 +131,7 @@ async fn of_shard(
             }
             Owner::Unknown => {}
         }
+
         if !wait(call, version.changed()).await {
             return Err(api.owners.not_owner(shard));
         }
@@ -156,6 +158,7 @@ async fn ask(
     if answer.not_owner {
         return Ok(None);
     }
+
     let unreadable = |why: String| {
         let text = format!("the counters of node {node} cannot be read: {why}");
         errors::with_reason(Code::Internal, "internal", text)

@@ -90,6 +90,7 @@ pub(super) fn message_counts(
     let shown = messages(journey, version);
     let empty = |message: &Message| (message.clone(), MessageTally::default());
     let mut rows: Vec<(Message, MessageTally)> = shown.iter().map(empty).collect();
+
     for ((.., of), counted) in &tally.0 {
         if counted.messages.is_empty() || (version != 0 && version != *of) {
             continue;
@@ -107,6 +108,7 @@ pub(super) fn message_counts(
             }
         }
     }
+
     let to_proto = |(message, counts): (Message, MessageTally)| v1::MessageCounts {
         place: message.place,
         stage: message.stage,

@@ -62,16 +62,18 @@ impl JourneysService {
     fn known(&self, space: &str) -> Known {
         let view = self.api.catalog.newest();
         let endpoints = view.workspace(space).map(|w| w.endpoints.keys().cloned().collect());
-        let templates = self.api.catalog.texts(TextKind::Template);
-        let templates = templates
+        let texts = self.api.catalog.texts(TextKind::Template);
+        let templates = texts
             .of(space)
             .filter(|saved| !is_layout(saved))
             .map(|template| template.journey.clone());
+
         let relay = self.api.actions.relay_for(space);
         let contact = self.api.actions.contacts.policy(&self.api.actions, space);
         let state = self.api.catalog.state();
         let record = state.workspaces.get(space);
         let audiences = view.workspace(space).into_iter().flat_map(|w| w.audiences.all());
+
         Known {
             time_zone: record.map(|w| w.time_zone.clone()).unwrap_or_default(),
             locale: record.map(|w| w.locale.clone()).unwrap_or_default(),
@@ -129,6 +131,7 @@ impl JourneysService {
             syntax: self.syntax_of(space, &text),
             ..self.known(space)
         };
+
         let templates = self.api.actions.templates(space);
         let api = self.api.clone();
         let space = space.to_owned();
@@ -171,6 +174,7 @@ impl JourneysService {
             }
             _ => definition::prepare(&self.api, call, space, r.endpoint.clone()).await?,
         };
+
         let put = |now: &CatalogState| {
             if !r.disable.is_empty() {
                 return disabled(now, space, &endpoint, &r.disable);
@@ -211,6 +215,7 @@ impl JourneysService {
                 ),
             ));
         }
+
         self.api
             .catalog
             .change(actor(&r.actor)?, call.left(), |now| {
@@ -261,6 +266,7 @@ fn info(space: &str, journey: &JourneyView, counters: &Tally) -> v1::JourneyInfo
     let active = |version| counters.total(space, &journey.name, version).active();
     let live = journey.live().and_then(|v| v.compiled.as_ref().ok());
     let entries = counters.total(space, &journey.name, 0).entries;
+
     v1::JourneyInfo {
         name: journey.name.clone(),
         title: live.map_or_else(|| journey.name.clone(), |c| c.title.clone()),
@@ -343,6 +349,7 @@ impl JourneysService {
                 format!("journey {} has no version {version}", request.journey),
             ));
         };
+
         let mut values = String::new();
         if request.values {
             let found = found.clone();

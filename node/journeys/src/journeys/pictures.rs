@@ -27,6 +27,7 @@ pub fn saving(
             "another picture is called {name}; choose a different name, or replace it"
         ));
     }
+
     check_room(all, space, name, data.len())?;
     Ok(TextEdit::Save(Box::new(CatalogDraft {
         // The URLs in sent emails keep working.

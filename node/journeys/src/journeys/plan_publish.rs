@@ -65,6 +65,7 @@ pub(crate) async fn plan(
         .flat_map(|j| j.versions.values())
         .map(|v| (v.version, v.sha256.as_slice()));
     let number = numbered(versions, live, &sha);
+
     let (inside, missing) = match journey {
         None => (Inside::default(), Vec::new()),
         Some(journey) => {
@@ -74,6 +75,7 @@ pub(crate) async fn plan(
     };
     let compiled = journey.and_then(|j| j.live()).and_then(|v| v.compiled.as_ref().ok());
     let changes = changes(compiled.map(Arc::as_ref), &checked.compiled);
+
     let rollout = journey.filter(|j| !j.deleted).and_then(|j| j.rollout);
     let mut summary = inside.summary(&number);
     if let Some(v1::Rollout { share, .. }) = rollout {
@@ -83,6 +85,7 @@ pub(crate) async fn plan(
             number.version
         );
     }
+
     Ok(v1::PlanPublishResponse {
         journey: name.clone(),
         problems: checked.warnings.iter().map(problem_to).collect(),
@@ -164,6 +167,7 @@ impl Inside {
             let inside = versions.map_or(0, |v| v.values().sum());
             (inside, versions.map_or(Vec::new(), versions_to))
         };
+
         let mut planned: Vec<v1::PlannedStage> = changes
             .stages
             .iter()
@@ -179,6 +183,7 @@ impl Inside {
                 }
             })
             .collect();
+
         for stage in self.stages.keys() {
             if planned.iter().all(|p| p.stage != *stage) {
                 let (inside, versions) = here(stage);

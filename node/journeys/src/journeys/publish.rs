@@ -40,6 +40,7 @@ impl JourneysService {
                 return Err(errors::invalid_field(field, text));
             }
         }
+
         if !request.note.is_empty() || !request.tests.is_empty() {
             drafts::can_be_kept(&self.api)?;
         }
@@ -54,6 +55,7 @@ impl JourneysService {
         if request.expected_live.is_some() {
             drafts::owner_knows(&self.api)?;
         }
+
         // During an upgrade the owner of the catalog may run a release that knows nothing of
         // feature levels.
         if self.api.catalog.level().get() < NEWEST_LEVEL {
@@ -84,47 +86,51 @@ impl JourneysService {
             Err(problems) => return Err(problems_status(&problems)),
         };
         self.require_features(&checked.compiled)?;
+
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());
         let mut version = 0;
         let mut unchanged = false;
-        let mut other = None;
+        let mut live_conflict = None;
         let mut rollout = None;
         let mut earlier_rollout = None;
         let position = self
             .api
             .catalog
-            .change(actor(&request.actor)?, call.left(), |now| {
-                let journey = now.journeys.get(&key);
+            .change(actor(&request.actor)?, call.left(), |state| {
+                let journey = state.journeys.get(&key);
                 let versions = journey.map_or(&[][..], |j| &j.versions);
                 let live = journey.map_or(0, |j| j.live);
                 let known = versions.iter().map(|v| (v.version, &*v.sha256));
                 let number = numbered(known, live, &sha);
                 let deleted = journey.is_some_and(|j| j.deleted);
+
                 version = number.version;
                 rollout = rollout::after_publishing(journey, version, request.share)?;
                 earlier_rollout = journey.filter(|j| !j.deleted).and_then(|j| j.rollout);
                 let is_same_share = rollout == earlier_rollout;
                 unchanged = number.unchanged && !deleted && is_same_share;
+
                 let same = versions.iter().find(|v| v.version == version);
-                let says = |new: &String, kept: &String| new.is_empty() || new == kept;
-                let says_the_same = same.is_some_and(|v| {
-                    says(&request.note, &v.note) && says(&request.tests, &v.tests)
+                let keeps = |new: &String, kept: &String| new.is_empty() || new == kept;
+                let has_same_details = same.is_some_and(|v| {
+                    keeps(&request.note, &v.note) && keeps(&request.tests, &v.tests)
                 });
-                if unchanged && says_the_same {
+                if unchanged && has_same_details {
                     return Ok(None);
                 }
+
                 if let Some(expected) = request.expected_live.filter(|e| *e != live && !unchanged) {
                     let text = not_live(&key.1, live, expected);
-                    other = Some(text.clone());
+                    live_conflict = Some(text.clone());
                     return Err(text);
                 }
-                usage::require_existing(now, space, &checked.compiled)?;
+                usage::require_existing(state, space, &checked.compiled)?;
                 if journey.is_none() || deleted {
-                    sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
+                    sojourn_node_runtime::workspaces::check_journey_quota(state, space)?;
                 }
-                let journeys = now.journeys.keys().filter(|(w, _)| *w == key.0).count();
+                let journeys = state.journeys.keys().filter(|(w, _)| *w == key.0).count();
                 if journey.is_none() && journeys >= limits::JOURNEYS {
                     return Err(format!(
                         "workspace {} has {journeys} journeys, at most {} are allowed",
@@ -132,6 +138,7 @@ impl JourneysService {
                         limits::JOURNEYS
                     ));
                 }
+
                 Ok(Some(Change::Publish(stored::PublishVersion {
                     workspace: key.0.clone(),
                     journey: key.1.clone(),
@@ -145,7 +152,8 @@ impl JourneysService {
                 })))
             })
             .await;
-        if let Some(text) = other {
+
+        if let Some(text) = live_conflict {
             return Err(with_reason(Code::FailedPrecondition, "other_live", text));
         }
         let lagging = lagging(&self.api, position.map_err(errors::not_changed)?, call.until).await;

@@ -54,6 +54,7 @@ pub(crate) fn recorded(
 ) -> Result<Recorded, ReadError> {
     let (bucket, _) = read::bucket(&**shard, hash)?;
     let from = customer_of(&bucket, workspace, customer).map_or(0, |c| c.first_index);
+
     let mut found = Recorded::default();
     read::records_while(&**shard, hash, from, |record| {
         let decision = Decision::decode(&record.bytes)?;
@@ -63,6 +64,7 @@ pub(crate) fn recorded(
         if !found.has_room() {
             return Ok(false);
         }
+
         for part in decision.parts.iter().filter(|p| p.journey == journey) {
             let execution = decision.execution_id(part).to_string();
             found.results(&execution, &part.events, decision.at, decision.occurred);
@@ -76,6 +78,7 @@ pub(crate) fn recorded(
         }
         Ok(true)
     })?;
+
     // Signals may have arrived out of order.
     found.steps.sort_by_key(ReplayStep::at);
     Ok(found)
@@ -96,6 +99,7 @@ pub(crate) fn of_timeline(
         if !found.has_room() {
             break;
         }
+
         let at = Time(entry.at);
         let occurred = Time(entry.occurred);
         entry.parts.retain(|part| part.journey == journey);
@@ -113,6 +117,7 @@ pub(crate) fn of_timeline(
             _ => {}
         }
     }
+
     found.steps.sort_by_key(ReplayStep::at);
     Ok(found)
 }
@@ -169,6 +174,7 @@ impl Recorded {
                     if task::is_cancellation(outcome) {
                         continue;
                     }
+
                     // The action's result is a fact of the same decision.
                     let path = format!("action.{}.result", made.name);
                     let given = events.iter().find_map(|event| match &event.what {

@@ -30,11 +30,13 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         ListDrafts => JourneysService::list_drafts, Receiver, JourneysRead;
         DeleteDraft => drafts::delete, CatalogOwner, JourneysDraft, check drafts::check;
     });
+
     let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(CONCURRENCY));
     rpcs!(registry, EndpointsService { api: registry.api.clone(), turns } => endpoints {
         Preview => EndpointsService::preview, Receiver, EndpointsRead;
         Try => EndpointsService::send, Receiver, EndpointsWrite;
     });
+
     let context = (registry.api.clone(), registry.gone_endpoints.clone());
     registry.add_job(Job::restartable("gone_endpoints", &context, |(api, gone)| async move {
         endpoints::disable_gone(api, &mut *gone.lock().await).await;

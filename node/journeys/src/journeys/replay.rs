@@ -65,6 +65,7 @@ pub(crate) async fn replay(
         );
         return Err(with_reason(Code::FailedPrecondition, "no_version", text));
     };
+
     let filter = v1::ExecutionFilter {
         journeys: vec![journey.name.clone()],
         started: request.span.into_iter().collect(),
@@ -83,6 +84,7 @@ pub(crate) async fn replay(
             limit => limit.min(limits::REPLAYED_MAX),
         },
     });
+
     let here = |shard: Arc<Shard>, until| async move {
         let _room = room(api, call).await?;
         let asked = asked.clone();
@@ -91,6 +93,7 @@ pub(crate) async fn replay(
     };
     let (parts, missing_shards) =
         every_shard(api, call, request, here, rpc::journeys::Replay).await?;
+
     let mut all = v1::ReplayResponse {
         journey: journey.name.clone(),
         problems: checked.warnings.iter().map(problem_to).collect(),
@@ -103,6 +106,7 @@ pub(crate) async fn replay(
     for part in parts {
         add(&mut all, part);
     }
+
     let key = |d: &v1::ReplayDifference| {
         let customer = d.customer.clone().unwrap_or_default();
         (customer.name, customer.value)
@@ -131,6 +135,7 @@ fn of_shard(
     let mut text = Replay::new(asked.text.clone()).with_audiences(&asked.audiences);
     let mut response = v1::ReplayResponse::default();
     let mut left_out = LeftOut::default();
+
     for (hash, customer) in customers {
         if late().is_some() {
             more = true;
@@ -144,6 +149,7 @@ fn of_shard(
         for (why, count) in without {
             left_out.add(why, count, &customer);
         }
+
         let before = live.customer(&steps, now, late);
         let after = before.and_then(|before| Ok((before, text.customer(&steps, now, late)?)));
         let (before, after) = match after {
@@ -157,6 +163,7 @@ fn of_shard(
                 continue;
             }
         };
+
         response.customers += 1;
         response.signals += steps.len() as u64;
         if after.awaits && !before.awaits {
@@ -174,6 +181,7 @@ fn of_shard(
             }
         }
     }
+
     response.more = more;
     response.live = Some(report(&live));
     response.text = Some(report(&text));
@@ -193,6 +201,7 @@ fn inputs(
     let call = &asked.call;
     let workspace = &asked.filter.workspace;
     let journey = &asked.live.name;
+
     if is_on(api, workspace) {
         let runtime = tokio::runtime::Handle::current();
         let customer = runtime.block_on(customer_or_empty(api, call, workspace, &record))?;
@@ -213,6 +222,7 @@ fn inputs(
             return Ok(Some((customer.key, found)));
         }
     }
+
     let found = recorded(shard, hash, workspace, &record, journey).map_err(|e| unreadable(&e))?;
     Ok(Some((record, found)))
 }
@@ -261,6 +271,7 @@ fn customers(
     let mut started: BTreeMap<CustomerPosition, i64> = BTreeMap::new();
     let mut last: BTreeSet<(i64, CustomerPosition)> = BTreeSet::new();
     let mut more = false;
+
     let stopped = walk(shard, &asked.filter, None, until, |(hash, ..), e| {
         let place = (hash, e.customer.clone());
         let time = e.started.occurred.0;
@@ -280,6 +291,7 @@ fn customers(
         }
         true
     });
+
     let stopped = stopped.map_err(|e| unreadable(&e))?;
     let customers = started.into_keys().collect();
     Ok((customers, more || stopped.is_some()))
@@ -342,6 +354,7 @@ fn report(replay: &Replay) -> v1::ReplayReport {
             here: counted.map_or(0, |s| s.here.saturating_sub(ended)),
         }
     });
+
     v1::ReplayReport {
         started: figures.started,
         active: figures.active(),
@@ -373,7 +386,9 @@ fn add(all: &mut v1::ReplayResponse, part: v1::ReplayResponse) {
         }
     }
     for (sum, part) in [(&mut all.live, part.live), (&mut all.text, part.text)] {
-        if let (Some(sum), Some(part)) = (sum, part) {
+        if let Some(sum) = sum
+            && let Some(part) = part
+        {
             add_report(sum, part);
         }
     }

@@ -27,6 +27,7 @@ pub(crate) async fn look_inside(
         by_stage: true,
     };
     let found = crate::executions::count::count(api, &wanted, call).await?;
+
     for shard in found.missing_shards {
         if !request.partial {
             let shard = u16::try_from(shard).unwrap_or(u16::MAX);
@@ -36,6 +37,7 @@ pub(crate) async fn look_inside(
             report.missing_shards.push(shard);
         }
     }
+
     report.inside_at_least = found.at_least;
     for inside in found.stages {
         let stage = report.stages.iter_mut().find(|s| s.stage == inside.stage);
@@ -70,6 +72,7 @@ pub(crate) fn report(
             names.push((name.clone(), name.clone(), false));
         }
     }
+
     let stages = names
         .into_iter()
         .map(|(stage, title, end)| {
@@ -92,6 +95,7 @@ pub(crate) fn report(
             }
         })
         .collect();
+
     v1::ReportResponse {
         journey: journey.name.clone(),
         started: counters.started,

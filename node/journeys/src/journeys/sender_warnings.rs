@@ -18,10 +18,10 @@ pub(super) fn add(
 ) {
     let senders = api.actions.senders(space);
     let relay = api.actions.relay_for(space);
-    let relay = relay.as_deref();
     if !senders.is_restricted() {
         return;
     }
+
     let Checked { compiled, warnings } = checked;
     let mut warn = |near: &str, what: String, why: String| {
         let line = (1..)
@@ -37,17 +37,22 @@ pub(super) fn add(
             code: None,
         });
     };
+
     for name in templates::used_by(compiled, library) {
         let mut variants = library.with_variants(&name);
-        if let Some(why) = variants.find_map(|one| senders.template_problem(library, one, relay)) {
+        if let Some(why) =
+            variants.find_map(|one| senders.template_problem(library, one, relay.as_deref()))
+        {
             warn(&name, format!("emails with the template `{name}`"), why);
         }
     }
+
     let has_template =
         |body: &Body| matches!(body, Body::Map(keys) if keys.contains_key("template"));
-    let mut actions = compiled.actions();
-    if actions.any(|action| action.kind.goes_to(Destination::Relay) && !has_template(&action.body))
-        && let Some(why) = senders.default_problem(relay)
+    if compiled
+        .actions()
+        .any(|action| action.kind.goes_to(Destination::Relay) && !has_template(&action.body))
+        && let Some(why) = senders.default_problem(relay.as_deref())
     {
         warn("subject", "emails without a template".to_owned(), why);
     }

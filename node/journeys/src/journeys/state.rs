@@ -102,6 +102,7 @@ impl JourneysService {
         if discard_entries {
             self.cancel_enrolments(call, &key, actor(actor_name)?).await?;
         }
+
         let position = self
             .api
             .catalog
@@ -115,6 +116,7 @@ impl JourneysService {
                 if is_same && !journey.deleted {
                     return Ok(None);
                 }
+
                 if journey.deleted {
                     sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
                     self.check_return(now, &key)?;
@@ -131,6 +133,7 @@ impl JourneysService {
             })
             .await
             .map_err(errors::not_changed)?;
+
         lagging(&self.api, position, call.until).await;
         let journey = published(&self.api, space, name)?;
         Ok(self.info(call, space, &journey).await)

@@ -126,6 +126,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
         let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
         found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));
     }
+
     // Counting customers may involve other nodes, so it is done only if it matters.
     let has_gaps = |version: &VersionView| {
         version.compiled.as_deref().is_ok_and(|compiled| !gaps(compiled, &library).is_empty())
@@ -146,6 +147,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
             }
         }
     }
+
     let root = (!found.is_empty()).then(|| document::read(text).ok()).flatten();
     for (message, (gap, help)) in found {
         let (path, line, column) =

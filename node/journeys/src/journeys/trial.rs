@@ -153,6 +153,7 @@ fn run(
         late.then(|| "the tests ran out of time; shorten them".to_owned())
     };
     let mut bytes = 0;
+
     let compiled = Arc::new(checked.compiled);
     let emails = Rc::new(Emails {
         workspace: workspace.to_owned(),
@@ -163,6 +164,7 @@ fn run(
     let checker = Rc::clone(&emails);
     let check: ActionCheck<'static> =
         Rc::new(move |action, customer, execution| checker.check(action, customer, execution));
+
     let tests = &request.tests;
     let trial = try_out_checked(tests, &compiled, audiences, late, Some(&check), |step| {
         let mut step = step_to(workspace, step);
@@ -177,6 +179,7 @@ fn run(
             None => Ok(step),
         }
     });
+
     let as_expected = |step: &v1::TriedStep| step.failures.is_empty();
     let passed =
         trial.problems.is_empty() && trial.tests.iter().flat_map(|t| &t.steps).all(as_expected);

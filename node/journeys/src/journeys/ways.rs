@@ -20,6 +20,7 @@ pub(crate) fn add_ways(
     let compiled = |version: u32| -> Option<&Arc<Compiled>> {
         journey.versions.get(&version)?.compiled.as_ref().ok()
     };
+
     // Keyed by source, target, whether the move was manual, and place.
     let mut ways: BTreeMap<(&str, &str, bool, String), u64> = BTreeMap::new();
     for ((.., of), counted) in &tally.0 {
@@ -40,6 +41,7 @@ pub(crate) fn add_ways(
             }
         }
     }
+
     for flow in &mut report.flows {
         let between = (flow.from.as_str(), flow.to.as_str());
         let from = (between.0, between.1, false, String::new());

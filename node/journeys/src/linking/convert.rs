@@ -40,6 +40,7 @@ pub(crate) fn describe(step: &stored::LinkStep) -> Option<String> {
         format!("{name}={value}")
     };
     let manual = |by: &v1::By| format!("by {} ({})", by.actor, by.reason);
+
     match step.step.as_ref()? {
         Step::Adopt(adopt) => {
             let link = adopt.link.as_ref()?;
@@ -49,6 +50,7 @@ pub(crate) fn describe(step: &stored::LinkStep) -> Option<String> {
                 (None, Some(by)) => manual(&by),
                 (None, None) => "by a backfill".to_owned(),
             };
+
             let identifier = shown(&link.identifier);
             let into = shown(&link.into);
             let mut text = format!("linked {identifier} to {into} {how}");

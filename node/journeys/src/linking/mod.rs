@@ -107,6 +107,7 @@ impl LinkingService {
         let ignored = identifiers("settings.ignored", &sent.ignored)?;
         let new = Settings::new(sent.names, sent.shared, ignored)
             .map_err(|why| errors::invalid_field("settings", why))?;
+
         let mut unchanged = false;
         let changed = self.api.catalog.change(by, call.left(), |state| {
             let stored = state.identities.get(space).and_then(|i| i.settings.clone());
@@ -123,6 +124,7 @@ impl LinkingService {
             }))
         });
         let position = changed.await.map_err(errors::not_changed)?;
+
         Ok(v1::PutIdentitySettingsResponse {
             settings: Some(settings_to(&new)),
             unchanged,
@@ -150,7 +152,8 @@ impl LinkingService {
         call: CallContext,
         request: v1::GetIdentitySettingsRequest,
     ) -> Result<v1::GetIdentitySettingsResponse, Status> {
-        let (state, space) = (self.api.catalog.state(), workspace(&request.workspace)?);
+        let state = self.api.catalog.state();
+        let space = workspace(&request.workspace)?;
         // Any permission will do, because senders need the settings to keep a customer's signals in
         // order.
         if call.caller.permissions(&state.access, space).is_empty() {
@@ -173,6 +176,7 @@ impl LinkingService {
         let settings = settings(&self.api, space)?;
         let mut sent = identifiers("identifiers", &request.identifiers)?;
         let by = author(&request.id, request.actor, request.reason)?;
+
         for one in &sent {
             require_linkable(&settings, "identifiers", one)?;
         }
@@ -182,9 +186,11 @@ impl LinkingService {
                        merge their customers";
             return Err(errors::invalid_field("identifiers", why));
         }
+
         let cause = LinkCause::Manual(by);
         let linked = commands::link(&self.api, &call, space, &sent, cause).await?;
         let customer = customer_or_empty(&self.api, &call, space, &linked.key).await?;
+
         // The recorded conflicts have the time at which each first occurred.
         let conflicts = customer
             .links
@@ -216,10 +222,12 @@ impl LinkingService {
         let by = (!request.preview)
             .then(|| author(&request.id, request.actor, request.reason))
             .transpose()?;
+
         let ours = self.existing(&call, space, &into).await?;
         let theirs = self.existing(&call, space, &from).await?;
         let mut response =
             preview::merge(&self.api, &call, space, &settings, [&ours, &theirs]).await?;
+
         if let Some(by) = by.filter(|_| !response.unchanged) {
             let api = &self.api;
             let id = &request.id;

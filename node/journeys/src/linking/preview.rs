@@ -36,6 +36,7 @@ pub(super) async fn merge(
     if let Some(why) = exceeds_limits(ours, theirs) {
         return Err(with_reason(Code::FailedPrecondition, "too_large", why));
     }
+
     let keeps_key = settings.keeps_key(&ours.key, &theirs.key);
     let sides = if keeps_key { [ours, theirs] } else { [theirs, ours] };
     let [into, from] = sides;
@@ -54,11 +55,13 @@ pub(super) async fn merge(
         target: Some(&ours.key),
         positions: &positions(api, call, workspace, sides).await?,
     };
+
     let mut merged = into.clone();
     let view = api.catalog.newest();
     let catalog = view.workspace_or_empty(workspace);
     let adoption = adopt(catalog, &mut merged, from, &[], &merge);
     let superseded: Vec<_> = adoption.superseded.into_iter().map(superseded).collect();
+
     // The new link does not exist yet.
     merged.links.linked.retain(|l| l.identifier != from.key);
     let mut customer = customer_to(api, workspace, &merged);
@@ -93,6 +96,7 @@ async fn positions(
             .filter(|run| other.runs.iter().any(|rival| competes(run, rival)));
         contested.extend(runs.map(|run| run.id(workspace, &side.key)));
     }
+
     let executions = ExecutionsService::from(api.clone());
     let mut positions = Vec::new();
     for id in contested {

@@ -54,6 +54,7 @@ async fn keys_in_shard(
         workspace: workspace.to_owned(),
         identifiers: identifiers.iter().map(identifier_to).collect(),
     };
+
     let here = |shard: Arc<Shard>, _| async move {
         let shard = &*shard;
         let keys = stream::iter(0..identifiers.len()).map(|place| async move {
@@ -67,6 +68,7 @@ async fn keys_in_shard(
         let keys = keys.buffered(CONCURRENCY).try_collect().await?;
         Ok(v1::ResolveResponse { keys })
     };
+
     let method = rpc::linking::Resolve;
     let response = api.owners.read(call, shard, &request, None, here, method);
     Ok(response.await?.keys)

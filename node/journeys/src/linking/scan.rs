@@ -64,11 +64,12 @@ impl Cursor {
                     _ => ControlFlow::Break(()),
                 }
             });
+
             let next = match stopped.map_err(|e| unreadable(&e))? {
-                Some(hash) => Some((self.shard, Some(Hex(hash)))),
-                None => (self.shard + 1 < shards).then_some((self.shard + 1, None)),
+                Some(hash) => Some(Cursor { shard: self.shard, after: Some(Hex(hash)) }),
+                None => (self.shard + 1 < shards)
+                    .then_some(Cursor { shard: self.shard + 1, after: None }),
             };
-            let next = next.map(|(shard, after)| Cursor { shard, after });
             Ok((found, next.encode()))
         })
         .await
@@ -111,6 +112,7 @@ pub(crate) async fn backfill(
     let settings = &settings(api, space)?;
     let apply = request.apply;
     let call = &call;
+
     let here = |shard: Arc<Shard>, _| async move {
         let rules = settings.clone();
         let has_unlinked = move |customer: &Customer| !rules.unlinked(customer).is_empty();
@@ -122,17 +124,21 @@ pub(crate) async fn backfill(
             next_page_token,
             ..Default::default()
         };
+
         if apply {
             let keys: Vec<Identifier> = customers.iter().map(|c| c.key.clone()).collect();
             let work = |key: Identifier| link_all(api, call, space, settings, key);
-            let results = futures::stream::iter(keys).map(work);
-            let results: Vec<(u64, u64)> =
-                results.buffer_unordered(CONCURRENCY).try_collect().await?;
+            let results: Vec<(u64, u64)> = futures::stream::iter(keys)
+                .map(work)
+                .buffer_unordered(CONCURRENCY)
+                .try_collect()
+                .await?;
             page.linked = results.iter().map(|(linked, _)| linked).sum();
             page.conflicts = results.iter().map(|(_, conflicts)| conflicts).sum();
         }
         Ok(page)
     };
+
     let method = rpc::linking::Backfill;
     api.owners.read(call, cursor.shard, &request, None, here, method).await
 }
@@ -156,6 +162,7 @@ async fn link_all(
         let Some(next) = unlinked.into_iter().find(|i| !tried.contains(i)).cloned() else {
             return Ok((linked, conflicts));
         };
+
         let mut pair = [customer.key.clone(), next.clone()];
         pair.sort_by_key(|identifier| settings.rank(&identifier.name));
         let result =

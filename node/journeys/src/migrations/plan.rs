@@ -40,12 +40,14 @@ impl JourneysService {
         require_level(&self.api, request.filter.as_ref())?;
         require_audiences(&self.api, space, request.filter.as_ref())?;
         let checked = &Arc::new(self.check_migration(space, &request).await?);
+
         let mut wanted = request.filter.clone().unwrap_or_default();
         if wanted.statuses.is_empty() {
             wanted.statuses = vec![v1::Status::Active as i32, v1::Status::Held as i32];
         }
         let filter = Filter::of(space, Some(wanted)).await?;
         let filter = &Arc::new(filter.with_linked(&self.api, &call).await?);
+
         // Shards take turns, so each gets only part of the time for trying its executions. Counting
         // them is cheap.
         let shards = call.shards(0, self.api.shards.count()).count();
@@ -106,6 +108,7 @@ fn of_shard(
     if matches!(state, Some(JourneyState::Held | JourneyState::Dropped)) {
         moment.gate = Gate::Held;
     }
+
     let mut summary = Summary::default();
     let mut result = Ok(());
     let stopped = walk(shard, filter, None, until, |(hash, ..), execution| {
@@ -135,6 +138,7 @@ impl Trial<'_> {
         let Some(known) = customer_of(&bucket, self.workspace, &execution.customer) else {
             return Ok(());
         };
+
         let CheckedMigration { old, new, migration, .. } = self.checked;
         let customer = self.customer(hash, known)?;
         let id = execution.id(self.workspace);
@@ -150,6 +154,7 @@ impl Trial<'_> {
                 backfill.finish()
             }
         };
+
         let versions = self.checked.versions();
         match filled.and_then(|f| preview(versions, execution, &customer, &f, self.moment)) {
             Ok(preview) => {

@@ -118,6 +118,7 @@ pub(super) fn merge(
             all.add_refusal(refusal);
         }
     }
+
     let occupied = std::mem::take(&mut all.stages);
     let mut plan = all.finish(at_least);
     plan.missing_shards = missing_shards;
@@ -135,10 +136,12 @@ pub(super) fn merge(
             },
         });
     }
+
     let in_use = occupied.iter().filter(|(_, executions)| **executions > 0);
     plan.losses = in_use.flat_map(|(stage, _)| losses(versions, stage)).collect();
     plan.losses.sort();
     plan.losses.dedup();
+
     for stage in &versions.new.stages {
         plan.targets
             .push(v1::MigrationTarget { stage: stage.name.clone(), can_wait: can_wait_in(stage) });

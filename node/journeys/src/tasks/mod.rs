@@ -93,6 +93,7 @@ fn of_shard(
     let mut tasks = Vec::new();
     items.retain(|item| request.queue.is_empty() || item.to == request.queue);
     items.sort_by_cached_key(rank);
+
     let who = &request.claimed_by;
     let mut best = best.lock();
     for item in &items {

@@ -46,6 +46,7 @@ fn predict(
     let moment = Moment { gate, ..Moment::now(sojourn_engine::clock::wall()) };
     let after = task::preview(&compiled, before, &found.customer.customer, what, moment)
         .map_err(|refusal| status_of(Reply::Refused(refusal.text)))?;
+
     let stage = compiled.stages.iter().find(|s| s.name == after.visit.stage);
     let status = match after.status {
         ExecutionStatus::Active if gate == Gate::Held => ExecutionStatus::Held,

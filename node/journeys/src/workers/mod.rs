@@ -143,6 +143,7 @@ async fn hand_out(
         api.ask_here(item.customer, input, &call).await;
         return None;
     }
+
     let execution = item.execution().to_string();
     Some(v1::Call {
         id: format!("{execution}.{}.{}", attempt.number, attempt.attempt),
@@ -211,6 +212,7 @@ impl WorkersService {
         if call.forwarded {
             return calls;
         }
+
         for node in self.api.owners.others() {
             let left = most - calls.len();
             if left == 0 {
@@ -251,6 +253,7 @@ impl WorkersService {
             let _ = tokio::time::timeout_at(until, here).await;
             return;
         }
+
         let look = v1::TakeCallsRequest {
             look: true,
             wait_ms: u32::try_from(LOOK_AGAIN.as_millis()).unwrap_or(u32::MAX),
@@ -275,6 +278,7 @@ impl WorkersService {
             }
             futures::future::select_all(others).await;
         };
+
         tokio::select! {
             () = here => {}
             () = there => {}
@@ -290,6 +294,7 @@ impl WorkersService {
     ) -> Result<v1::TakeCallsResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
         checked(&request.names)?;
+
         let wait = Duration::from_millis(request.wait_ms.into());
         let until = (Instant::now() + wait).min(call.until);
         if request.look {
@@ -299,6 +304,7 @@ impl WorkersService {
                 some: self.has_here(&request, &space),
             });
         }
+
         loop {
             let calls = self.take_all(&call, &request, &space).await;
             let over = Instant::now() >= until || self.api.closing.is_cancelled();
@@ -358,6 +364,7 @@ impl WorkersService {
             accepted,
             why: why.to_owned(),
         };
+
         // A new owner may not have put this call on its work board yet, but has it in the
         // customer's record.
         let space = workspace(&request.workspace)?;
@@ -376,6 +383,7 @@ impl WorkersService {
             let kept = work.extend(hash, id.execution, id.number, id.attempt, until);
             return Ok(answer(kept, if kept { "" } else { LATE }));
         }
+
         let Some(item) = found.filter(|item| item.attempt == id.attempt) else {
             return Ok(answer(false, LATE));
         };
@@ -383,40 +391,51 @@ impl WorkersService {
             "" => "a worker",
             worker => worker,
         };
-        let came = match given.what {
+        let outcome = match given.what {
             Some(Came::Done(json)) => AttemptResult::Completed {
                 detail: worker.to_owned(),
                 result: result(&json, "result.done")?,
             },
-            Some(Came::Failed(failure)) => {
-                if let Some(attempt) = attempt_at(&shard, &item) {
-                    gate::release(&self.api.actions, &attempt);
-                }
-                let error = format!("{worker}: {}", failure.error);
-                let backoff = Backoff::of(&v1::Endpoint::default());
-                let pause = match failure.retry_after_ms {
-                    0 => backoff.pause(item.in_row, Duration::ZERO),
-                    ms => Duration::from_millis(ms.into()),
-                };
-                if failure.r#final {
-                    AttemptResult::Failed { error }
-                } else {
-                    retry_after(item.in_row, error, &backoff, pause)
-                }
-            }
+            Some(Came::Failed(failure)) => self.fail_attempt(&shard, &item, worker, &failure),
             Some(Came::ExtendMs(_)) | None => {
                 return Err(errors::invalid_field("result", "the message is empty"));
             }
         };
+
         let input = Input::ActionResult {
             execution: item.key,
             action: item.number,
             attempt: item.attempt,
-            result: came,
+            result: outcome,
         };
         match self.api.ask_here(item.customer, input, call).await {
             Reply::Receipt(_) => Ok(answer(true, "")),
             other => Err(errors::status_of(other)),
+        }
+    }
+
+    /// Releases a failed attempt's place at the gate, and decides whether it is retried.
+    fn fail_attempt(
+        &self,
+        shard: &Arc<Shard>,
+        item: &WorkItem,
+        worker: &str,
+        failure: &v1::CallFailure,
+    ) -> AttemptResult {
+        if let Some(attempt) = attempt_at(shard, item) {
+            gate::release(&self.api.actions, &attempt);
+        }
+
+        let error = format!("{worker}: {}", failure.error);
+        let backoff = Backoff::of(&v1::Endpoint::default());
+        let pause = match failure.retry_after_ms {
+            0 => backoff.pause(item.in_row, Duration::ZERO),
+            ms => Duration::from_millis(ms.into()),
+        };
+        if failure.r#final {
+            AttemptResult::Failed { error }
+        } else {
+            retry_after(item.in_row, error, &backoff, pause)
         }
     }
 }

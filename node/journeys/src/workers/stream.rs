@@ -34,6 +34,7 @@ impl WorkersService {
         if subscribe.workspace.is_empty() {
             subscribe.workspace = call.caller.own_workspace(&self.api.catalog.access()).to_owned();
         }
+
         let admission = Admission {
             caller: call.caller,
             rule: Rule::Needs(Permission::ActionsWork),
@@ -42,6 +43,7 @@ impl WorkersService {
         };
         admission.admit(&self.api, &subscribe.worker)?;
         checked(&subscribe.names)?;
+
         let (answers, stream) = mpsc::channel(16);
         let service = self.clone();
         tokio::spawn(async move { service.serve_worker(call, subscribe, incoming, answers).await });
@@ -61,19 +63,20 @@ impl WorkersService {
         let capacity = (subscribe.capacity as usize).clamp(1, MOST);
         // Unanswered calls count even after their leases expire, since the worker is still busy
         // with them or hung.
-        let mut has: HashSet<String> = HashSet::new();
-        let say = async |what| answers.send(Ok(v1::WorkResponse { what: Some(what) })).await;
+        let mut held: HashSet<String> = HashSet::new();
+        let respond = async |what| answers.send(Ok(v1::WorkResponse { what: Some(what) })).await;
         let membership = &self.api.membership;
         let mut busy = None;
+
         loop {
             busy.get_or_insert_with(|| membership.handover.busy_worker());
             // A stopping node waits for the calls that its workers hold, and gives them no more.
             let free = if membership.stopping.is_cancelled() {
                 0
             } else {
-                capacity.saturating_sub(has.len())
+                capacity.saturating_sub(held.len())
             };
-            let asked = v1::TakeCallsRequest {
+            let take_request = v1::TakeCallsRequest {
                 workspace: subscribe.workspace.clone(),
                 names: subscribe.names.clone(),
                 most: u32::try_from(free).unwrap_or(u32::MAX),
@@ -82,21 +85,23 @@ impl WorkersService {
             };
             let space = workspace(&subscribe.workspace).unwrap_or("default");
             let call = opened.renewed(Instant::now());
+
             if free > 0 {
                 // Do not cancel this: calls already taken would be stuck until their leases expire.
-                let taken = self.take_all(&call, &asked, space).await;
-                let some = !taken.is_empty();
+                let taken = self.take_all(&call, &take_request, space).await;
+                let took_any = !taken.is_empty();
                 for one in taken {
-                    has.insert(one.id.clone());
-                    if say(v1::work_response::What::Call(one)).await.is_err() {
-                        return self.give_back(&call, &subscribe, has).await;
+                    held.insert(one.id.clone());
+                    if respond(v1::work_response::What::Call(one)).await.is_err() {
+                        return self.give_back(&call, &subscribe, held).await;
                     }
                 }
-                if some {
+                if took_any {
                     continue;
                 }
             }
-            if has.is_empty() {
+
+            if held.is_empty() {
                 drop(busy.take());
             }
             let ready = async {
@@ -105,7 +110,7 @@ impl WorkersService {
                 }
                 let call = opened.renewed(Instant::now());
                 let until = Instant::now() + LOOK_AGAIN;
-                self.wait(&call, &asked, space, until).await;
+                self.wait(&call, &take_request, space, until).await;
             };
             let message = tokio::select! {
                 // The worker has gone or has lost access.
@@ -116,15 +121,16 @@ impl WorkersService {
             };
             let Some(Ok(v1::WorkRequest { what: Some(what) })) = message else {
                 // The worker has disconnected or sent an invalid message.
-                return self.give_back(&opened.renewed(Instant::now()), &subscribe, has).await;
+                return self.give_back(&opened.renewed(Instant::now()), &subscribe, held).await;
             };
             let v1::work_request::What::Result(given) = what else {
                 let again = errors::invalid_field("subscribe", "it was already sent");
                 let _ = answers.send(Err(again)).await;
-                return self.give_back(&opened.renewed(Instant::now()), &subscribe, has).await;
+                return self.give_back(&opened.renewed(Instant::now()), &subscribe, held).await;
             };
+
             if !matches!(given.what, Some(Came::ExtendMs(_))) {
-                has.remove(&given.id);
+                held.remove(&given.id);
             }
             let id = given.id.clone();
             let request = v1::SettleCallRequest {
@@ -139,8 +145,8 @@ impl WorkersService {
                     v1::SettleCallResponse { id, accepted: false, why: status.message().to_owned() }
                 }
             };
-            if say(v1::work_response::What::Settled(settled)).await.is_err() {
-                return self.give_back(&call, &subscribe, has).await;
+            if respond(v1::work_response::What::Settled(settled)).await.is_err() {
+                return self.give_back(&call, &subscribe, held).await;
             }
         }
     }

@@ -35,6 +35,7 @@ pub(super) async fn page(
     let Some(topic) = visit.policy.topic(&topic) else {
         return notice(StatusCode::NOT_FOUND, "This subscription is not available", "");
     };
+
     let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
     let mut page = Page::new(&visit, &headers);
     page.has_footnote = false;
@@ -52,6 +53,7 @@ pub(super) async fn page(
             (StatusCode::OK, words.ask_join)
         }
     };
+
     let heading = page.about(heading, topic);
     page.respond(status, &heading)
 }

@@ -106,9 +106,8 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
     if provenance.reader == Reader::Other {
         return;
     }
-    let agent = headers.get(header::USER_AGENT);
-    let agent = String::from_utf8_lossy(agent.map_or(&[][..], |agent| agent.as_bytes()));
-    let agent: String = agent.chars().take(USER_AGENT_CHARS).collect();
+
+    let agent = user_agent(headers);
     let mut data = link.about.clone();
     // Repeats have the same id and count once. A scanner must not use up the id of the reader's own
     // visit, so the id also depends on who visits, and on whether the message has only just
@@ -124,6 +123,7 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
         data.insert("run".to_owned(), Value::Int(sender.run.into()));
     }
     data.insert("user_agent".to_owned(), Value::String(agent));
+
     let signal = |kind: &str, visit: &str, data| v1::Signal {
         id: match visit {
             "" => format!("{}.{kind}", link.key),
@@ -149,9 +149,16 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
     } else {
         vec![signal("email.opened", &visitor, data)]
     };
+
     let workspace = link.workspace.clone();
     let request = v1::SendBatchRequest { workspace, signals };
     let _ = send_batch(api, CallContext::internal(), request).await;
+}
+
+fn user_agent(headers: &HeaderMap) -> String {
+    let value = headers.get(header::USER_AGENT);
+    let agent = String::from_utf8_lossy(value.map_or(&[][..], |value| value.as_bytes()));
+    agent.chars().take(USER_AGENT_CHARS).collect()
 }
 
 /// A plain page for a visitor who is not known. `body` is HTML.

@@ -68,6 +68,7 @@ pub async fn show(
     let visit = Visit::of(api, link).await;
     let mut page = Page::new(&visit, &headers);
     let words = page.words;
+
     // The reader can still unsubscribe while their settings cannot be read.
     let known = tokio::try_join!(visit.consent(visit.customer()), visit.topics());
     let (consent, topics) = known.ok().filter(|_| visit.is_complete).unwrap_or_default();
@@ -79,6 +80,7 @@ pub async fn show(
         }
         return page.respond(StatusCode::OK, words.left_all);
     }
+
     let wants_preferences =
         query.is_some_and(|query| query.split('&').any(|part| part == PREFERENCES_QUERY));
     let heading = match visit.topic() {
@@ -93,6 +95,7 @@ pub async fn show(
             words.ask_all.to_owned()
         }
     };
+
     if !topics.is_empty() {
         page.topics(&topics);
     }
@@ -116,6 +119,7 @@ pub async fn submit(
     let visit = Visit::of(api, link).await;
     let form = Form::read(&body);
     let mut page = Page::new(&visit, &headers);
+
     let result = match (form.get("action"), visit.topic()) {
         (Some("save" | "undo" | "undo_all"), _) if !visit.is_complete => Err(unknown_customer()),
         (Some("save"), _) => save(&visit, &form, &mut page).await,
@@ -128,6 +132,7 @@ pub async fn submit(
         }
         (_, Some(topic)) => leave(&visit, topic, &mut page).await,
     };
+
     match result.and_then(|done| visit.is_complete.then_some(done).ok_or_else(unknown_customer)) {
         Ok((status, heading)) => {
             // The change has been made, even if the forms for further changes cannot be shown.

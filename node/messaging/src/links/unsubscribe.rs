@@ -49,6 +49,7 @@ impl Visit {
         who.addresses = customer.map(covered_addresses).unwrap_or_default();
         who.addresses.extend(self.address.clone());
         let listing = listing::of(&self.api, &call, space, &who, false).await?;
+
         let mut consent = Consent::default();
         for entry in &listing.entries {
             let is_readers = Some(&entry.address) == self.address.as_ref();
@@ -63,6 +64,7 @@ impl Visit {
                 }
             }
         }
+
         if customer.is_some_and(|one| Inquiry::new(one, None, None).objection(&listing).is_some()) {
             consent.is_unsubscribed = true;
             consent.is_locked |= consent.undoable.is_none();
@@ -131,8 +133,8 @@ impl Visit {
         let Some(entry) = before.undoable else {
             return Ok(!before.is_locked);
         };
-        if let (Some(recipient), Some(at)) =
-            (&self.recipient, self.customer().and_then(unsubscribed_at))
+        if let Some(recipient) = &self.recipient
+            && let Some(at) = self.customer().and_then(unsubscribed_at)
         {
             self.tell(recipient, Some(at.0)).await?;
         }

@@ -131,6 +131,7 @@ impl PicturesService {
             if all.get(space, name).is_none() {
                 return Ok(TextEdit::Unchanged);
             }
+
             let reference = format!("{}{name}", pictures::SCHEME);
             let templates = catalog.texts(TextKind::Template);
             if let Some(user) = templates.of(space).find(|one| one.text.contains(&reference)) {
@@ -139,6 +140,7 @@ impl PicturesService {
                     user.journey
                 ));
             }
+
             let state = catalog.state();
             for journey in
                 state.journeys.values().filter(|one| one.workspace == space && !one.deleted)

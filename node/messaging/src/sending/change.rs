@@ -112,6 +112,7 @@ pub(super) async fn discard(
         );
         return Err(errors::with_reason(Code::FailedPrecondition, "refused", text));
     }
+
     commit(api, call, scope, actor, |state| {
         if state.cluster.is_suspended() {
             return Err("the cluster is suspended; run `sojourn cluster begin-restored --pause-sending` first".to_owned());

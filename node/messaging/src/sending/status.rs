@@ -141,8 +141,10 @@ pub(super) async fn get_shard(
     call: CallContext,
     request: v1::GetShardSendingRequest,
 ) -> Result<v1::ShardSending, Status> {
-    let number = call.shard.filter(|number| *number < api.shards.count());
-    let number = number.ok_or_else(|| errors::invalid_field("shard", "expected a shard number"))?;
+    let number = call
+        .shard
+        .filter(|number| *number < api.shards.count())
+        .ok_or_else(|| errors::invalid_field("shard", "expected a shard number"))?;
     ask_shard(api, call, number, &request).await
 }
 
@@ -157,6 +159,7 @@ async fn ask_shard(
         if let Some(why) = shard.await_catalog(request.catalog, call.until).await {
             return Err(with_reason(Code::Unavailable, errors::NOT_OWNER, why));
         }
+
         let mut response =
             v1::ShardSending { status: None, discarded: shard.discarded(&request.scope) };
         if request.count {
@@ -173,6 +176,7 @@ async fn ask_shard(
         }
         Ok(response)
     };
+
     let method = rpc::sending::GetShard;
     api.owners.read(&call, number, request, None, here, method).await
 }

@@ -69,6 +69,7 @@ pub(super) async fn set(
     let by = actor(&request.actor)?;
     let named = identifier("customer", request.customer.clone())?;
     let key = identifier_to(&named);
+
     let signal = v1::Signal {
         id: format!("consent.{}", clock::wall().0),
         source: "sojourn".to_owned(),
@@ -90,6 +91,7 @@ pub(super) async fn set(
     if request.subscribed {
         Box::pin(end_inherited(api, space, &named)).await?;
     }
+
     let mut response = v1::SetConsentResponse::default();
     // The record's own flag stops text messages, and a later `email.subscribed` could not lift a
     // number's entry.

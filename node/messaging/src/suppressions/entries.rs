@@ -55,6 +55,7 @@ fn validate(
             super::topics::check_known(api, space, &given.topic)?;
         }
     }
+
     let note = given.note.replace(char::is_control, " ");
     Ok(Suppression {
         address: listed_form(&given.address)?,
@@ -93,6 +94,7 @@ pub(crate) async fn add(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
     let now = clock::wall().0;
+
     let mut response = v1::AddSuppressionsResponse::default();
     let mut valid = Vec::new();
     for (position, given) in (0..).zip(&request.suppressions) {
@@ -101,6 +103,7 @@ pub(crate) async fn add(
             Err(error) => response.rejected.push(v1::RejectedSuppression { position, error }),
         }
     }
+
     let prepare = |state: &CatalogState| {
         let mut changed: BTreeMap<EntryKey, Suppression> = BTreeMap::new();
         let total = state.suppressions.total();
@@ -115,6 +118,7 @@ pub(crate) async fn add(
             };
             let known = changed.get(&key).cloned().or_else(listed);
             let since = known.as_ref().map(|known| known.at);
+
             if since.is_none()
                 && let Err(error) = capacity::admit(entry.reason(), total + response.added as usize)
             {
@@ -126,6 +130,7 @@ pub(crate) async fn add(
                 Some(_) => response.existing += 1,
                 None => response.added += 1,
             }
+
             // The latest time is kept, because an opt-out must outlast any consent that came before
             // it.
             if since.is_none_or(|since| since < entry.at) {
@@ -138,9 +143,11 @@ pub(crate) async fn add(
                 changed.insert(key, Suppression { at: own.at + 1, ..entry });
             }
         }
+
         response.rejected.sort_by_key(|rejected| rejected.position);
         Ok(change(space, changed.into_values().collect(), Vec::new()))
     };
+
     let list = ListRequest {
         workspace: space.to_owned(),
         removes: false,
@@ -208,6 +215,7 @@ pub(super) fn of_one_number(
     {
         return Ok(entries);
     }
+
     entries.retain(|entry| entry.address == address);
     if entries.is_empty() {
         return Err(
@@ -273,6 +281,7 @@ pub(super) async fn list(
         Some(token) => token.key(),
         None => (address.clone().unwrap_or_default(), 0, String::new()),
     };
+
     catch_up(api, call).await?;
     let state = api.catalog.state();
     let search = search_text(&request.search);
@@ -282,6 +291,7 @@ pub(super) async fn list(
     let is_wanted = move |entry: &Suppression| {
         has_reason(entry, reason) && topic.as_ref().is_none_or(|topic| *topic == entry.topic)
     };
+
     let total = list.count_for_addresses(space) as u64;
     let has_topics = list.has_topics(space);
     let to_page = move |mut entries: Vec<Suppression>| {
@@ -294,6 +304,7 @@ pub(super) async fn list(
             has_topics,
         }
     };
+
     if let Some(address) = address {
         // The caller knows the address, so a hashed entry is shown with it.
         let mut entries = matching(&state, space, &address);
@@ -310,6 +321,7 @@ pub(super) async fn list(
         entries.dedup_by_key(|entry| entry_key(entry));
         return Ok(to_page(entries));
     }
+
     let mut entries = restored_entries(&state, space, &request.search);
     entries.retain(|entry| is_wanted(entry) && entry_key(entry) >= from);
     let list = list.clone();

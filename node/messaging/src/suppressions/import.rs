@@ -27,12 +27,14 @@ pub(super) async fn import(
         let text = "the file is larger than 8 MiB: split it, or use `sojourn suppression import`";
         return Err(errors::invalid_field("file", text));
     }
+
     let unanswered = |why: String| errors::invalid_field("consent", why);
     let mut options = SuppressionOptions::default();
     options.column.clone_from(&request.column);
     options.reason = request.reason();
     options.consent = ConsentAnswers::parse(&request.consent).map_err(unanswered)?;
     let bytes = request.file.clone();
+
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
         return Err(errors::overloaded("overloaded_trials", Duration::from_secs(1)));
@@ -40,6 +42,7 @@ pub(super) async fn import(
     let turn = Arc::new(turn);
     let mut file =
         reading(call, &turn, move || SuppressionFile::from_bytes(bytes, &options)).await?;
+
     let mut response = v1::ImportSuppressionsResponse {
         consent_columns: file.consent_columns(),
         ..Default::default()
@@ -56,6 +59,7 @@ pub(super) async fn import(
         let topics = super::topics::choices(api, call, space, &nobody).await?;
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
+
     loop {
         let batch;
         (batch, file) = reading(call, &turn, move || {
@@ -66,6 +70,7 @@ pub(super) async fn import(
             response.notes = file.notes();
             return Ok(response);
         };
+
         let (lines, suppressions): (Vec<u64>, _) = batch.entries.into_iter().unzip();
         let part = v1::AddSuppressionsRequest {
             workspace: request.workspace.clone(),
@@ -75,6 +80,7 @@ pub(super) async fn import(
         let added = super::add(api, call, &part).await?;
         response.added += added.added;
         response.existing += added.existing;
+
         let mut rejected = batch.rejected;
         let line = |position: u64| lines.get(position as usize).copied().unwrap_or(0);
         rejected.extend(added.rejected.into_iter().map(|r| (line(r.position), r.error)));

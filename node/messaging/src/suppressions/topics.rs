@@ -160,6 +160,7 @@ async fn set_here(
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
     validate(api, space, who, request)?;
+
     let prepare = |state: &CatalogState| -> Result<Option<SuppressionChange>, String> {
         let at = clock::wall().0;
         let entry = |address: &str, reason: i32, topic: &str| Suppression {
@@ -170,6 +171,7 @@ async fn set_here(
             note: String::new(),
             topic: topic.to_owned(),
         };
+
         let keys = who.keys(space);
         let mut add = Vec::new();
         // A customer's own entries stop their text messages too, and a household may share a
@@ -188,6 +190,7 @@ async fn set_here(
             // someone else.
             add.extend(keys.first().map(|key| entry(key, JOINED, topic)));
         }
+
         let is_lifted = |entry: &Suppression| {
             entry.reason != JOINED
                 && request.subscribe.contains(&entry.topic)
@@ -202,6 +205,7 @@ async fn set_here(
         }
         Ok(entries::change(space, add, remove))
     };
+
     // Opt-outs come in bursts after a campaign, so they share log entries.
     let changed = if request.subscribe.is_empty() {
         let addresses = (who.identifiers.len() + who.addresses.len()) * request.unsubscribe.len();
@@ -255,6 +259,7 @@ async fn subscriber(
             format!("expected at most {} addresses and identifiers", limits::SUPPRESSIONS_AT_ONCE);
         return Err(errors::invalid_field("addresses", text));
     }
+
     let mut who = Subscriber::default();
     if customer.is_some() {
         let key = identifier("customer", customer)?;
@@ -306,6 +311,7 @@ impl SuppressionsService {
             names.sort();
             names.dedup();
         }
+
         let space = workspace(&request.workspace)?;
         let who = subscriber(
             &self.api,
@@ -334,6 +340,7 @@ pub(crate) fn check_policy(
     if new.caps.iter().any(|cap| cap.postpone.is_some()) {
         api.require(Feature::PostponingCaps)?;
     }
+
     let old = policy(api, space);
     let mut warnings = Vec::new();
     for removed in old.topics().iter().filter(|topic| new.topic(&topic.topic).is_none()) {

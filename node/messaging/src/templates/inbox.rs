@@ -31,16 +31,19 @@ pub(super) async fn list(
             return Err(errors::invalid_field("limit", why));
         }
     };
+
     let relay = api.actions.relay_for(space);
     let Some(inbox) = relay.as_deref().and_then(Relay::inbox) else {
         return Ok(v1::ListInboxResponse::default());
     };
+
     let mut messages = inbox.list(space, &request.to);
     let mut more = false;
     for answer in ask_others(api, call, request, rpc::templates::ListInbox).await {
         messages.extend(answer.messages);
         more |= answer.more;
     }
+
     messages.sort_by_key(|message| Reverse(message.received_at));
     more |= messages.len() > limit;
     messages.truncate(limit);

@@ -51,6 +51,7 @@ impl TemplatesService {
                 &ContactPolicy::default(),
             );
         }
+
         let policy = ContactPolicy::read(text).map_err(|why| errors::invalid_field("text", why))?;
         if policy.channels.is_some() {
             self.api.require(Feature::MessageOptions)?;
@@ -64,6 +65,7 @@ impl TemplatesService {
                 return Err(errors::invalid_field("text", why));
             }
         }
+
         let view = self.api.catalog.newest();
         let mut known = BTreeSet::new();
         if let Some(space) = view.workspace(space) {
@@ -77,6 +79,7 @@ impl TemplatesService {
             known.extend(calls.filter_map(|call| Some(call.to.as_ref()?.source.as_str())));
             known.extend(space.endpoints.keys().map(String::as_str));
         }
+
         let mut warnings = crate::suppressions::topics::check_policy(&self.api, space, &policy)?;
         warnings.extend(policy.unknown_names(&known));
         Ok(warnings)

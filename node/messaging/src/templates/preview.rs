@@ -60,6 +60,7 @@ pub(super) async fn render(
         let access = api.catalog.access();
         call.caller.require(&access, Permission::ExecutionsRead, space)?;
     }
+
     let templates = api.actions.templates(space);
     let text = unsaved_text(&templates, request)?;
     let mut attributes = object("attributes", &request.attributes)?;
@@ -75,6 +76,7 @@ pub(super) async fn render(
         }
         attributes.insert("language".to_owned(), Value::String(tag));
     }
+
     signal_types::sync::refresh(&api.membership).await;
     let preview = Arc::new(Preview {
         api: api.clone(),
@@ -85,12 +87,14 @@ pub(super) async fn render(
         attributes,
         vars: object("vars", &request.vars)?,
     });
+
     let Some(target) = recipient(space, request)? else {
         let _room = room(api, call).await?;
         let sample =
             Customer::new(Identifier { name: "id".to_owned(), value: "sample".to_owned() });
         return reading(move || Ok(preview.render(sample, None))).await;
     };
+
     let target = &target;
     let preview = &preview;
     let attempt = |call: CallContext, hash| async move {
@@ -123,6 +127,7 @@ pub(super) async fn send_test(
         let text = format!("the test email was not sent: {why}");
         with_reason(Code::FailedPrecondition, reason, text)
     };
+
     let to =
         preview::test_recipient(&request.to).map_err(|why| errors::invalid_field("to", why))?;
     let Some(wanted) = &request.preview else {
@@ -137,12 +142,14 @@ pub(super) async fn send_test(
     };
     let allowed = api.catalog.state().check_staff(space, &to);
     allowed.map_err(|why| not_sent("refused", &why))?;
+
     let rendered = render(api, call, wanted).await?;
     let Some(email) = rendered.email.filter(|_| rendered.error.is_empty()) else {
         return Err(not_sent("not_rendered", &rendered.error));
     };
     api.actions.senders(space).check(&email.from).map_err(|why| not_sent("refused", &why))?;
     api.require_sending(space, "the test email")?;
+
     let email = v1::Email { to, ..email };
     let sending = preview::send_test(&relay, space, email);
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
@@ -181,6 +188,7 @@ impl Preview {
         let now = clock::wall();
         let stored = self.api.catalog.state().consent(&self.workspace, &customer);
         let is_stopped = stored.unsubscribed_at.is_some() && !stored.phone_only;
+
         for (name, value) in &self.attributes {
             let attribute = Attribute { value: value.clone(), occurred: now };
             customer.attributes.insert(name.clone(), attribute);
@@ -189,11 +197,13 @@ impl Preview {
         let blank = preview::blank_execution(&customer, now);
         let base = self.base(execution);
         let to = Recipient::new(&customer, execution.unwrap_or(&blank), &base, now);
+
         let relay = self.api.actions.relay_for(&self.workspace);
         let text = self.text.as_deref();
         let vars = self.vars.clone();
         let mut rendered =
             preview::render(relay.as_deref(), &self.templates, &self.name, text, to, vars);
+
         rendered.warnings.extend(self.unset_attributes(&rendered.template));
         // Sample attributes must not let someone who cannot view customers look up an address in
         // the list.
@@ -205,6 +215,7 @@ impl Preview {
             let senders = self.api.actions.senders(&self.workspace);
             rendered.warnings.extend(senders.check(&email.from).err());
         }
+
         v1::PreviewTemplateResponse { execution: id.unwrap_or_default(), ..rendered }
     }
 
@@ -228,8 +239,8 @@ impl Preview {
         if let Some(journey) = journey {
             return journey.base.clone();
         }
-        let settings = self.api.catalog.state().workspaces.get(&self.workspace).cloned();
-        let settings = settings.unwrap_or_else(|| with_defaults(&self.workspace));
+        let stored = self.api.catalog.state().workspaces.get(&self.workspace).cloned();
+        let settings = stored.unwrap_or_else(|| with_defaults(&self.workspace));
         Base::default().in_workspace(&settings.time_zone, &settings.locale)
     }
 }

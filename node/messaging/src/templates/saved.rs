@@ -33,10 +33,12 @@ impl TemplatesService {
             })?;
             self.api.require(Feature::TemplateLanguages)?;
         }
+
         let library = self.api.actions.templates(workspace(&request.workspace)?);
         if library.syntax_for(&request.name, &request.text) == Syntax::Placeholders {
             return Ok(false);
         }
+
         let read = |syntax| {
             Source::read(&request.text, syntax).map_err(|why| errors::invalid_field("text", why))
         };
@@ -50,6 +52,7 @@ impl TemplatesService {
         if !subscribe_topics(&request.text).is_empty() {
             self.api.require(Feature::SignUps)?;
         }
+
         let liquid = self.api.require(Feature::Liquid).is_ok();
         if !liquid {
             read(Syntax::Placeholders)?;
@@ -89,6 +92,7 @@ impl TemplatesService {
         drafts::validate(&new, "name")?;
         new.journey = name.clone();
         new.liquid = self.validate(request)?;
+
         let with_history = self.api.require(Feature::TemplateHistory).is_ok();
         let id = TextId { kind: TextKind::Template, workspace: space, name: &name };
         let save = |all: &Texts, revision: u64| {
@@ -97,6 +101,7 @@ impl TemplatesService {
         let outcome = put_revised(&self.api, call, by, id, save).await?;
         let saved = !outcome.conflict;
         let current = outcome.current.as_ref();
+
         let library = self.api.actions.templates(space);
         let mut template = current.map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
@@ -110,6 +115,7 @@ impl TemplatesService {
                 &counters,
             );
             template.journey_warnings.extend(gaps.remove(&name).unwrap_or_default());
+
             warnings.extend(template.warnings.iter().chain(&template.journey_warnings).cloned());
             let policy = crate::suppressions::topics::policy(&self.api, space);
             let topics = subscribe_topics(&request.text).into_iter();
@@ -119,6 +125,7 @@ impl TemplatesService {
                     .extend(source.unset_attributes(&self.api.shards.signal_types.names(space)));
             }
         }
+
         Ok(v1::PutTemplateResponse { saved, template, warnings })
     }
 
@@ -130,6 +137,7 @@ impl TemplatesService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let name = stored_name(&request.name);
+
         let call = &call.for_upload();
         let (counters, _) = figures::exact(&self.api, call, space, "").await?;
         let library = self.api.actions.templates(space);
@@ -164,6 +172,7 @@ impl TemplatesService {
     ) -> Result<v1::ListTemplatesResponse, Status> {
         let space = workspace(&request.workspace)?;
         let library = self.api.actions.templates(space);
+
         let mut uses = std::collections::BTreeMap::new();
         let mut gaps = std::collections::BTreeMap::new();
         if request.usage {
@@ -176,6 +185,7 @@ impl TemplatesService {
             );
             uses = usage::by_template(&self.api, space, &library, &counters);
         }
+
         let api = self.api.clone();
         let name = request.name.clone();
         let read = reading(move || {
@@ -189,6 +199,7 @@ impl TemplatesService {
             })
         });
         let mut templates: Vec<v1::Template> = read.await?;
+
         for template in &mut templates {
             template.journey_warnings.extend(gaps.remove(&template.name).unwrap_or_default());
             template.used_by = uses.remove(&template.name).unwrap_or_default();
@@ -205,6 +216,7 @@ impl TemplatesService {
         let name = &request.name;
         let wanted = request.revision;
         let current = library.get(name).ok_or_else(|| not_found(name))?;
+
         let revisions: Vec<_> = std::iter::once(&**current)
             .chain(&current.earlier)
             .filter(|saved| wanted == 0 || saved.revision == wanted)
@@ -216,6 +228,7 @@ impl TemplatesService {
                 text: if wanted == 0 { String::new() } else { saved.text.clone() },
             })
             .collect();
+
         if revisions.is_empty() {
             let why = format!(
                 "template `{name}` has no revision {wanted}: see `sojourn template history {name}`"
@@ -235,6 +248,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         .parsed(saved)
         .map(|source| (source.unfilled_html(), source.warnings()))
         .unwrap_or_else(|error| (String::new(), vec![error]));
+
     let outdated = template::outdated(saved);
     let space = &saved.workspace;
     let actions = &api.actions;
@@ -244,6 +258,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         actions.relay_for(space).as_deref(),
     );
     let warnings = outdated.map(str::to_owned).into_iter().chain(refused).chain(mistakes);
+
     v1::Template {
         name: saved.journey.clone(),
         text: saved.text.clone(),

@@ -25,6 +25,7 @@ pub(super) fn by_template(
     let Some(space) = view.workspace(workspace) else {
         return uses;
     };
+
     for journey in space.journeys.values() {
         let mut versions: BTreeMap<String, Vec<u32>> = BTreeMap::new();
         for (number, compiled) in templates::versions_in_use(workspace, journey, counters) {
@@ -32,6 +33,7 @@ pub(super) fn by_template(
                 versions.entry(template).or_default().push(number);
             }
         }
+
         let live = journey.live().and_then(|live| live.compiled.as_ref().ok());
         let title = live.map_or(&journey.name, |live| &live.title);
         for (template, versions) in versions {
@@ -60,6 +62,7 @@ pub(super) fn check_delete(
             "template `{name}` is used by journey{plural} {journeys}: publish a version without it or deactivate the journey, then let its customers finish or migrate them"
         ));
     }
+
     if waiting.found > 0 {
         let count = waiting.found;
         let at_least = if waiting.is_partial { "at least " } else { "" };
@@ -68,12 +71,14 @@ pub(super) fn check_delete(
             "template `{name}` is needed by {at_least}{count} waiting email{plural}: try again once sending has finished"
         ));
     }
+
     let users = others().filter(|t| layout_name(t) == Some(name));
     if let Some(users) = listed(users.map(|t| &t.journey)) {
         return Err(format!(
             "layout `{name}` is used by {users}: change or delete those templates first"
         ));
     }
+
     let variants = others().filter(|t| split_name(&t.journey).0 == name);
     match listed(variants.map(|t| &t.journey)) {
         Some(variants) => Err(format!(

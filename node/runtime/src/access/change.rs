@@ -39,6 +39,7 @@ pub async fn change(
 ) -> Result<Arc<AccessState>, Status> {
     api.require(Feature::AccessControl)?;
     let keeps_names = api.catalog.level().has(Feature::Offboarding);
+
     let mut refusal = None;
     let changed = api.catalog.change_unviewed(actor, call.left(), |state| {
         let check = |mut change: AccessChange| {
@@ -53,6 +54,7 @@ pub async fn change(
             crate::workspaces::check_people_quota(state, &change)?;
             complete(&state.access, change)
         };
+
         let prepared = prepare(&state.access).and_then(|change| change.map(check).transpose());
         Ok(match prepared {
             Ok(change) => change.map(Change::Access),
@@ -62,6 +64,7 @@ pub async fn change(
             }
         })
     });
+
     changed.await.map_err(errors::not_changed)?;
     refusal.map_or_else(|| Ok(api.catalog.access()), Err)
 }

@@ -89,7 +89,8 @@ fn add_administrator(
 /// # Errors
 /// The first token is invalid, or the catalog cannot be changed.
 pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(), NodeError> {
-    let (state, marker) = (catalog.state(), config.data.dir.join(MARKER));
+    let state = catalog.state();
+    let marker = config.data.dir.join(MARKER);
     let is_alone = state.cluster.present().count() == 1
         && catalog.group().members().voters.iter().eq([&me])
         && Feature::AccessControl.is_available_at(catalog.level().get());

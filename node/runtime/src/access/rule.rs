@@ -162,7 +162,8 @@ impl Admission {
 
         let mut changes = api.catalog.watch_access();
         loop {
-            let (state, now) = (changes.borrow_and_update().clone(), clock::wall().0);
+            let state = changes.borrow_and_update().clone();
+            let now = clock::wall().0;
             let allowed = self.caller.check(&state, now);
             if let Err(status) = allowed.and_then(|()| self.authorize(&api, &state)) {
                 return status;
@@ -170,7 +171,8 @@ impl Admission {
 
             let credential = self.caller.credential(&state);
             // An open stream counts as using a token, but does not keep an idle person logged in.
-            if let (Via::Credential(id), Some(credential)) = (self.caller.via, credential)
+            if let Via::Credential(id) = self.caller.via
+                && let Some(credential) = credential
                 && id.kind() == TokenKind::Service
             {
                 api.observed.uses.note(id, credential, now);

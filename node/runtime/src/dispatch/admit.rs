@@ -69,7 +69,9 @@ pub(super) fn authorise(
     };
     let program = metadata.get("user-agent").and_then(|v| v.to_str().ok());
     admission.admit(api, program.unwrap_or_default())?;
-    if let (Rule::Needs(permission), Some(workspace)) = (spec.rule, &admission.workspace) {
+    if let Rule::Needs(permission) = spec.rule
+        && let Some(workspace) = &admission.workspace
+    {
         crate::workspaces::require_usable(api, workspace, permission)?;
     }
     Ok(Some(admission))

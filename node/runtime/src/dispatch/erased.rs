@@ -47,7 +47,9 @@ async fn handle(
     default_workspace(&api, &call, &spec, request.workspace_mut());
     let headers = (&metadata, &extensions);
     let admission = authorise(&api, &call, &spec, headers, request.workspace())?;
-    if let (Some(_), Some(actor)) = (&admission, request.actor_mut()) {
+    if let Some(actor) = request.actor_mut()
+        && admission.is_some()
+    {
         call.caller.set_actor(&api.catalog.access(), actor);
     }
     if let Some(check) = request.check(&call) {
@@ -65,7 +67,9 @@ async fn handle(
     let handled = run(&api, &call, &spec, request.prepare(call));
     let reply =
         sojourn_engine::audit::within(audited.operation.clone(), handled).await.map_err(denied)?;
-    if let (Some(workspace), Reply::Message(encoded)) = (client_workspace, &reply) {
+    if let Some(workspace) = client_workspace
+        && let Reply::Message(encoded) = &reply
+    {
         downloads::count(&api, &call.caller, (spec.path, workspace), encoded).map_err(denied)?;
     }
     if audited.needs_row() {

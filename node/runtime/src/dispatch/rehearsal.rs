@@ -83,9 +83,10 @@ impl Rehearser {
         let unsupported = || errors::invalid_field("method", "this method cannot be rehearsed");
         let row =
             self.rows.iter().find(|row| row.spec.path == step.method).ok_or_else(unsupported)?;
-        let (Rule::Needs(permission), Some(decode)) = (row.spec.rule, &row.decode) else {
+        let Rule::Needs(permission) = row.spec.rule else {
             return Err(unsupported());
         };
+        let decode = row.decode.as_ref().ok_or_else(unsupported)?;
 
         if step.request.len() > row.spec.limit {
             let why = format!("expected at most {} bytes", row.spec.limit);

@@ -23,7 +23,9 @@ struct Unread(Option<BodyDataStream>);
 
 impl Drop for Unread {
     fn drop(&mut self) {
-        if let (Some(rest), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+        if let Some(rest) = self.0.take()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
             runtime.spawn(async { tokio::time::timeout(DISCARD_TIME, discard(rest)).await });
         }
     }

@@ -79,8 +79,7 @@ struct Network {
 impl Network {
     fn parse(text: &str) -> Option<Network> {
         let (address, prefix) = text.split_once('/').unzip();
-        let address = address.unwrap_or(text).parse::<IpAddr>().ok()?;
-        let address = address.to_canonical();
+        let address = address.unwrap_or(text).parse::<IpAddr>().ok()?.to_canonical();
         let bits = if address.is_ipv4() { 32 } else { 128 };
         let prefix = prefix.map_or(Ok(bits), str::parse).ok()?;
         (prefix <= bits).then_some(Network { address, prefix })

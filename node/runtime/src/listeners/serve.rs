@@ -91,8 +91,10 @@ impl HttpConnected<IncomingStream<'_, Port>> for Connection {
 /// Serves an HTTP port until `closing`.
 pub(crate) async fn serve_http(port: Port, pages: Router, closing: CancellationToken) {
     let state = (Admission(port.security()), pages);
-    let service = Router::new().fallback(respond).with_state::<()>(state);
-    let service = service.into_make_service_with_connect_info::<Connection>();
+    let service = Router::new()
+        .fallback(respond)
+        .with_state::<()>(state)
+        .into_make_service_with_connect_info::<Connection>();
     let served = axum::serve(port, service).with_graceful_shutdown(closing.cancelled_owned());
     if let Err(error) = served.await {
         tracing::error!(%error, "the HTTP listener closed");

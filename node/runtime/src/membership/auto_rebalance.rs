@@ -82,21 +82,21 @@ impl Spared {
 
 /// Starts rebalances and replacements when they are needed, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
-    let mut look = tokio::time::interval(LOOK);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticker = tokio::time::interval(LOOK);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut members: (Vec<NodeId>, Instant) = (Vec::new(), Instant::now());
     let mut reported = String::new();
     let mut spared = Spared::default();
-    let mut tried: Option<(Tried, Instant)> = None;
+    let mut last_attempt: Option<(Tried, Instant)> = None;
     let owner_since = OwnerSince::default();
-    let mut looked_for_lack = Instant::now();
-    let mut lacked = None;
+    let mut last_heal_check = Instant::now();
+    let mut lacking_at = None;
     let mut grace = replacement::Grace::default();
-    let patience = Duration::from_secs(config.replace_after_seconds);
+    let replace_after = Duration::from_secs(config.replace_after_seconds);
 
     loop {
         tokio::select! {
-            _ = look.tick() => {}
+            _ = ticker.tick() => {}
             () = membership.stopping.cancelled() => return,
         }
 
@@ -107,7 +107,7 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         }
         let lost: BTreeSet<NodeId> = away(&membership).into_keys().collect();
         spared.look(&cluster, &lost);
-        let in_grace = grace.applies(&cluster, &lost, patience, Instant::now());
+        let in_grace = grace.applies(&cluster, &lost, replace_after, Instant::now());
 
         let Some(since) = owner_since.of(&membership) else {
             continue;
@@ -117,19 +117,19 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
         }
 
         let settled = members.1.elapsed() > SETTLE;
-        let is_overdue = |lost: Instant| !in_grace && lost.max(since).elapsed() > patience;
+        let is_overdue = |lost: Instant| !in_grace && lost.max(since).elapsed() > replace_after;
         let remove = to_remove(&membership, &cluster, &spared, is_overdue);
-        let wanted = if settled && !patience.is_zero() && !remove.is_empty() {
+        let wanted = if settled && !replace_after.is_zero() && !remove.is_empty() {
             Wanted::Remove(remove)
         } else if config.rebalance && settled && has_joined(&cluster) {
             Wanted::Spread
-        } else if config.rebalance && lost.is_empty() && looked_for_lack.elapsed() > HEAL_AFTER {
-            looked_for_lack = Instant::now();
+        } else if config.rebalance && lost.is_empty() && last_heal_check.elapsed() > HEAL_AFTER {
+            last_heal_check = Instant::now();
             let before = std::mem::replace(
-                &mut lacked,
+                &mut lacking_at,
                 lacks_members(&membership).then_some(cluster.position),
             );
-            if lacked.is_none() || before != lacked {
+            if lacking_at.is_none() || before != lacking_at {
                 continue;
             }
             Wanted::Heal
@@ -137,14 +137,15 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
             continue;
         };
 
-        let now = Tried { wanted: wanted.clone(), position: cluster.position, away: lost };
-        let again = |(last, at): &(Tried, Instant)| *last != now || at.elapsed() > ANYWAY;
-        if !tried.as_ref().is_none_or(again) {
+        let attempt = Tried { wanted: wanted.clone(), position: cluster.position, away: lost };
+        let should_retry =
+            |(last, at): &(Tried, Instant)| *last != attempt || at.elapsed() > ANYWAY;
+        if !last_attempt.as_ref().is_none_or(should_retry) {
             continue;
         }
 
         let begun = begin(&membership, cluster, wanted).await;
-        tried = Some((now, Instant::now()));
+        last_attempt = Some((attempt, Instant::now()));
         match begun {
             Ok(()) => reported.clear(),
             Err(why) if why != reported => {

@@ -42,7 +42,7 @@ pub async fn as_it_is(
     cluster: &ClusterState,
     until: Instant,
 ) -> Result<AsItIs, String> {
-    let now = cluster.layout()?;
+    let current = cluster.layout()?;
     let change = cluster.changing();
     let (id, before) = change.map_or((String::new(), None), |c| (c.id.clone(), c.before.clone()));
     let before: Vec<stored::ShardVoters> = before.map_or_else(Vec::new, |b| b.shards);
@@ -66,8 +66,8 @@ pub async fn as_it_is(
     let mut unasked = Vec::new();
     let mut shards = Vec::new();
     for number in 0..now.shards() {
-        let wanted = now.voters(ShardId(number)).to_vec();
-        let (voters, both) = match settled.remove(&number) {
+        let wanted = current.voters(ShardId(number)).to_vec();
+        let (voters, candidates) = match settled.remove(&number) {
             None => {
                 shards.push(wanted);
                 continue;
@@ -80,23 +80,24 @@ pub async fn as_it_is(
                     "leaving a shard of a cancelled change as it is"
                 );
                 unasked.push(number);
-                let mut both =
+                let mut candidates =
                     before.get(usize::from(number)).map_or_else(Vec::new, |b| b.voters.clone());
-                both.extend(
-                    wanted.iter().filter(|n| !both.contains(n)).copied().collect::<Vec<_>>(),
+                candidates.extend(
+                    wanted.iter().filter(|n| !candidates.contains(n)).copied().collect::<Vec<_>>(),
                 );
                 // Nodes beyond the limit keep their replicas while they are members of the group.
-                both.truncate(MAX_VOTERS);
-                (both.iter().copied().collect(), both)
+                candidates.truncate(MAX_VOTERS);
+                (candidates.iter().copied().collect(), candidates)
             }
         };
 
-        let mut named: Vec<NodeId> = both.iter().filter(|n| voters.contains(n)).copied().collect();
-        named.extend(voters.iter().filter(|n| !both.contains(n)));
-        shards.push(named);
+        let mut ordered: Vec<NodeId> =
+            candidates.iter().filter(|n| voters.contains(n)).copied().collect();
+        ordered.extend(voters.iter().filter(|n| !candidates.contains(n)));
+        shards.push(ordered);
     }
 
-    let layout = now.follow(now.version() + 1, shards).map_err(|e| e.to_string())?;
+    let layout = current.follow(current.version() + 1, shards).map_err(|e| e.to_string())?;
     Ok(AsItIs { layout: layout_to_stored(&layout), from: cluster.position, unasked })
 }
 

@@ -28,7 +28,8 @@ impl Divergence {
     /// Takes over the comparisons that are newer than the known ones. Returns whether there were
     /// any.
     pub fn merge(&self, comparisons: &[Comparison]) -> bool {
-        let (mut latest, mut changed) = (self.0.lock(), false);
+        let mut latest = self.0.lock();
+        let mut changed = false;
         for comparison in comparisons {
             let known = latest.get(&comparison.shard);
             if known.is_none_or(|known| known.index < comparison.index) {

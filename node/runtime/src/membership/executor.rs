@@ -251,9 +251,9 @@ impl Carrying<'_> {
     async fn step(&self, moving: &mut Moving) -> Result<bool, (Waits, Option<NodeId>)> {
         let membership = self.membership;
         let shard = moving.shard;
-        let now = |why: String| (Waits::from(why), None);
+        let wait_for_retry = |why: String| (Waits::from(why), None);
 
-        let truth = truth(membership, shard).await.map_err(now)?;
+        let truth = truth(membership, shard).await.map_err(wait_for_retry)?;
         let around = Around::of(membership, shard, &truth);
         // An unreachable node may have fallen behind again.
         moving.caught_up.retain(|node| !around.away.contains(node));
@@ -261,7 +261,7 @@ impl Carrying<'_> {
             Next::Wait(waits) => return Err((waits, None)),
             Next::Moved => {
                 let moved = self.record(Some(Progress::Moved(shard.into()))).await;
-                return moved.map(|()| true).map_err(now);
+                return moved.map(|()| true).map_err(wait_for_retry);
             }
             Next::Take(step) => step,
         };
@@ -273,7 +273,7 @@ impl Carrying<'_> {
                 step: name.clone(),
                 since: clock::wall().0,
             };
-            self.record(Some(Progress::Begun(begun))).await.map_err(now)?;
+            self.record(Some(Progress::Begun(begun))).await.map_err(wait_for_retry)?;
             moving.recorded = name;
         }
 

@@ -67,7 +67,8 @@ impl Handover {
         {
             return (hold, *since);
         }
-        let (hold, since) = (Arc::new(shard.hold_sending()), Instant::now());
+        let hold = Arc::new(shard.hold_sending());
+        let since = Instant::now();
         transfers.insert(shard.number, (Arc::downgrade(&hold), since));
         (hold, since)
     }

@@ -22,9 +22,9 @@ const LOOK: Duration = Duration::from_secs(2);
 /// Transfers shards to their preferred owners, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
-    let mut left_alone: HashMap<u16, Instant> = HashMap::new();
-    let mut look = tokio::time::interval(LOOK);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut paused_until: HashMap<u16, Instant> = HashMap::new();
+    let mut ticker = tokio::time::interval(LOOK);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut may_own = membership.may_own.clone();
 
     loop {
@@ -41,8 +41,8 @@ pub async fn run(membership: Arc<ClusterContext>) {
             leave(&membership, WITHIN).await;
         }
 
-        left_alone.retain(|_, until| *until > Instant::now());
-        if let Some((replica, heir)) = misplaced(&membership, &left_alone) {
+        paused_until.retain(|_, until| *until > Instant::now());
+        if let Some((replica, heir)) = misplaced(&membership, &paused_until) {
             let shard = replica.number;
             let group = &replica.group;
             let hold = replica.hold_sending();
@@ -52,7 +52,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
             };
             // Balancing can wait, so it is never worth a repeated message.
             if !is_settled {
-                left_alone.insert(shard, Instant::now() + BUSY_PAUSE);
+                paused_until.insert(shard, Instant::now() + BUSY_PAUSE);
                 continue;
             }
 
@@ -64,7 +64,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 ),
                 Err(error) => {
                     tracing::info!(shard, node = heir, %error, "the preferred owner cannot take over yet");
-                    left_alone.insert(shard, Instant::now() + PAUSE);
+                    paused_until.insert(shard, Instant::now() + PAUSE);
                 }
             }
             linger(&membership, Arc::new(hold));
@@ -74,7 +74,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
         tokio::select! {
             changed = version.changed() => if changed.is_err() { return },
             changed = may_own.changed() => if changed.is_err() { return },
-            _ = look.tick() => {}
+            _ = ticker.tick() => {}
             () = membership.stopping.cancelled() => return,
         }
     }

@@ -243,15 +243,15 @@ impl ReplicaManager {
         layout: &Layout,
         number: u16,
     ) -> Result<(), Mismatch> {
-        let named = layout.voters(ShardId(number)).contains(&self.me);
+        let is_in_layout = layout.voters(ShardId(number)).contains(&self.me);
         let wanted = is_wanted(cluster, layout, number, self.me);
         let id = GroupId::of_shard(ShardId(number));
         if self.leaving.lock().contains(&number) {
             self.end_leaving(id, number, wanted).await?;
         }
 
-        let there = match self.shards.local(number) {
-            None if named => {
+        let is_stored = match self.shards.local(number) {
+            None if is_in_layout => {
                 let shard = self.open(number, layout).await?;
                 self.run(shard);
                 self.topology.own_changed();
@@ -261,7 +261,7 @@ impl ReplicaManager {
             Some(_) => true,
             None => self.host.stored_groups().contains(&id),
         };
-        if !there || wanted {
+        if !is_stored || wanted {
             return Ok(());
         }
 

@@ -1,15 +1,17 @@
 //! Builds the API's view of nodes, shards and changes from local state and peer reports. It does
 //! not assess health.
 
-use super::topology::Owner;
+use super::topology::{Owner, PeerStatus};
 use super::{ClusterContext, own_groups};
+use sojourn_cluster::layout::Layout;
 use sojourn_cluster::planner::PlacementPolicy;
 use sojourn_cluster::{Group, GroupId, NodeId, ShardId};
+use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::{change_state, state_of};
 use sojourn_engine::clock;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{cluster as wire, stored, v1};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 fn node_to(node: &stored::CatalogNode) -> v1::NodeInfo {
     v1::NodeInfo {
@@ -133,6 +135,44 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         }
     });
 
+    let shards = shard_statuses(membership, &cluster, layout.as_ref(), &owners, &mine, &heard);
+    let all_upgraded = heard
+        .values()
+        .filter_map(|heard| heard.status.as_ref())
+        .all(|status| status.events >= NEWEST_LEVEL);
+    v1::ClusterStatus {
+        feature_level: mine.cluster_level,
+        upgrade_pending: mine.cluster_level < NEWEST_LEVEL && all_upgraded,
+        cluster: membership.cluster.clone(),
+        node: membership.me,
+        at,
+        catalog_owner: living(
+            membership,
+            membership.catalog_owner().unwrap_or(0),
+            GroupId::CATALOG,
+            Some(membership.catalog.group()),
+        ),
+        catalog_voters: membership.catalog.group().members().voters.into_iter().collect(),
+        catalog_position: membership.catalog.newest().position,
+        layout: cluster.layout.as_ref().map_or(0, |l| l.version),
+        nodes: nodes.collect(),
+        shards,
+        change: cluster.change.as_ref().map(change_to),
+        problems: Vec::new(),
+        last_backup: cluster.last_backup.clone(),
+        restored: cluster.restored.clone(),
+    }
+}
+
+/// The status of every shard, from this node's own report and those of its peers.
+fn shard_statuses(
+    membership: &ClusterContext,
+    cluster: &ClusterState,
+    layout: Option<&Layout>,
+    owners: &[NodeId],
+    mine: &wire::StatusResponse,
+    heard: &BTreeMap<NodeId, PeerStatus>,
+) -> Vec<v1::ShardStatus> {
     let groups_of = |node: NodeId| -> Option<&Vec<wire::GroupStatus>> {
         if node == membership.me {
             return Some(&mine.groups);
@@ -140,6 +180,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         let heard = heard.get(&node).filter(|h| h.why.is_none())?;
         Some(&heard.status.as_ref()?.groups)
     };
+
     let shards = (0..membership.shards.count()).map(|number| {
         let id = own_groups::group_of(number).0;
         let of = |node: NodeId| groups_of(node)?.iter().find(|g| g.group == id);
@@ -163,7 +204,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
 
         // A replica on this node is more up to date than the owner's last report.
         let report = match of(membership.me) {
-            Some(_) => Some(&mine),
+            Some(_) => Some(mine),
             None => heard.get(&owner).and_then(|h| h.status.as_deref()),
         };
         let ahead = report.and_then(|report| report.shards_ahead.get(&u32::from(number)));
@@ -173,40 +214,14 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             shard: number.into(),
             owner,
             term: best.map_or(0, |g| g.term),
-            layout: layout.as_ref().map_or_else(Vec::new, |l| l.voters(ShardId(number)).to_vec()),
+            layout: layout.map_or_else(Vec::new, |l| l.voters(ShardId(number)).to_vec()),
             voters: best.map_or_else(Vec::new, |g| g.voters.clone()),
             learners: best.map_or_else(Vec::new, |g| g.learners.clone()),
             replicas: replicas.collect(),
             replicas_differ: membership.topology.divergence.differs(number.into()),
         }
     });
-
-    let all_upgraded = heard
-        .values()
-        .filter_map(|heard| heard.status.as_ref())
-        .all(|status| status.events >= NEWEST_LEVEL);
-    v1::ClusterStatus {
-        feature_level: mine.cluster_level,
-        upgrade_pending: mine.cluster_level < NEWEST_LEVEL && all_upgraded,
-        cluster: membership.cluster.clone(),
-        node: membership.me,
-        at,
-        catalog_owner: living(
-            membership,
-            membership.catalog_owner().unwrap_or(0),
-            GroupId::CATALOG,
-            Some(membership.catalog.group()),
-        ),
-        catalog_voters: membership.catalog.group().members().voters.into_iter().collect(),
-        catalog_position: membership.catalog.newest().position,
-        layout: cluster.layout.as_ref().map_or(0, |l| l.version),
-        nodes: nodes.collect(),
-        shards: shards.collect(),
-        change: cluster.change.as_ref().map(change_to),
-        problems: Vec::new(),
-        last_backup: cluster.last_backup.clone(),
-        restored: cluster.restored.clone(),
-    }
+    shards.collect()
 }
 
 /// A shard's owner, or 0 without evidence that it still leads.

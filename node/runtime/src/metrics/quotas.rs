@@ -8,7 +8,8 @@ use sojourn_engine::clock;
 
 #[rustfmt::skip]
 pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
-    let (state, view) = (api.catalog.state(), api.catalog.newest());
+    let state = api.catalog.state();
+    let view = api.catalog.newest();
     let limited = state.workspaces.all().filter(|w| !is_closed(w) && w.quotas != Some(Default::default()));
     for workspace in limited {
         let usage = usage::of(&state, &view, &workspace.name, clock::wall());

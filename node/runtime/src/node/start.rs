@@ -232,8 +232,8 @@ async fn run_phases(
 fn own_pages(config: &Config, listeners: &Listeners) -> OwnPages {
     let listen = &config.listen;
     let configured = [&listen.advertise, &listen.public_url, &listen.console_url];
-    let certified = listeners.certificate_names();
-    let certified = certified.iter().map(|name| Some(name.as_str()));
+    let certificate_names = listeners.certificate_names();
+    let certified = certificate_names.iter().map(|name| Some(name.as_str()));
     OwnPages::new(configured.into_iter().map(Option::as_deref).chain(certified))
         .with_console(listen.configured_console_url())
 }

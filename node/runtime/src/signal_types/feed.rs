@@ -41,7 +41,8 @@ impl Content {
     fn of(receipted: Receipted<'_>) -> Content {
         let sent = receipted.sent;
         let receipt = receipted.receipt;
-        if let (Some(record), Some(position)) = (receipted.record, receipt.position)
+        if let Some(record) = receipted.record
+            && let Some(position) = receipt.position
             && record.len() <= limits::FEED_DATA_BYTES
         {
             return Content::Record {

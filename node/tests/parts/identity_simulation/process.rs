@@ -105,6 +105,7 @@ impl Net {
             refusal: Mutex::default(),
             ended: CancellationToken::new(),
         });
+
         let own = introductions::Process {
             cluster: folder.cluster,
             node: folder.node,
@@ -116,6 +117,7 @@ impl Net {
         self.listeners
             .lock()
             .insert(address.to_owned(), Listener::Member(process.clone(), introductions.clone()));
+
         let search = Search { introductions, seeds, bootstraps: true, catalog: Default::default() };
         tokio::spawn(process.clone().run(Arc::new(search)));
         process

@@ -48,18 +48,22 @@ async fn entries(
     let Ok(mut signal) = signal_from(sent.clone()).map(|checked| checked.signal) else {
         return Ok(Vec::new());
     };
+
     let cleaned = view.identity(space).map(|settings| settings.clean(&mut signal));
     let reached = reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
+    if matches!(cleaned, Some(Err(_))) {
+        return Ok(Vec::new());
+    }
     // Among customers who would be merged, one with runs decides whether a journey can start again.
-    let (Some(customer), None | Some(Ok(_))) =
-        (reached.iter().min_by_key(|one| one.runs.is_empty()), cleaned)
-    else {
+    let Some(customer) = reached.iter().min_by_key(|one| one.runs.is_empty()) else {
         return Ok(Vec::new());
     };
+
     let catalog = view.workspace_or_empty(space);
     let key = &customer.key;
     let record = resolve(&intake.api, call, space, key).await?.map(Arc::new);
     let parts = plan(catalog, record.as_ref(), key, &signal, clock::wall()).parts;
+
     let entries = parts.into_iter().filter_map(|part| match part {
         PlanPart::Enter { journey, .. } => Some((journey, key.clone())),
         _ => None,

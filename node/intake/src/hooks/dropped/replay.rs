@@ -63,10 +63,12 @@ pub(in crate::hooks) async fn replay(
 ) -> Result<v1::ReplayHookEventsResponse, Status> {
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
+
     api.catalog.await_committed(call.until).await.map_err(not_changed)?;
     let (_, hook) = api.found(space, &request.name)?;
     let settings = definition(&hook);
     let mut intake = Intake::new(api.clone(), hook, settings);
+
     let mut response = v1::ReplayHookEventsResponse::default();
     let mut change = intake.change();
     let stop_at = Instant::now() + call.left() / 3;
@@ -75,6 +77,7 @@ pub(in crate::hooks) async fn replay(
     let mut bytes = 0;
     // A dry run collects its signals instead of sending them.
     let mut unsent = request.dry_run.then(Vec::new);
+
     // Each entry is read just before it is replayed, because an erasure may delete it at any time.
     while let Some(entry) = next_entry(&intake, after) {
         if entries > 0
@@ -83,13 +86,18 @@ pub(in crate::hooks) async fn replay(
             response.next = Some(after);
             break;
         }
-        (after, entries, bytes) = (entry.number, entries + 1, bytes + entry.encoded_len());
+
+        after = entry.number;
+        entries += 1;
+        bytes += entry.encoded_len();
+
         intake.arrived_at = entry.at;
         let mut left = entry.clone();
         let fates = match &mut left.request {
             Some(kept) => replay_request(&intake, kept, unsent.as_mut()).await,
             None => Ok(vec![replay_signal(&intake, &entry, unsent.as_mut()).await]),
         };
+
         let all_failed =
             |why: String| (0..events_in(&entry)).map(move |_| Fate::Failed(why.clone()));
         let fates = fates.unwrap_or_else(|why| all_failed(why).collect());
@@ -101,12 +109,14 @@ pub(in crate::hooks) async fn replay(
             }
         }
     }
+
     if let Some(signals) = unsent {
         Box::pin(forecast::describe(&intake, call, &signals, &mut response)).await?;
     } else {
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
         api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(not_changed)?;
     }
+
     if response.failed > 0 && !call.caller.may_see_quotes(&api.catalog.access(), space) {
         response.reasons = vec![quotes::HIDDEN.to_owned()];
     }
@@ -114,7 +124,8 @@ pub(in crate::hooks) async fn replay(
 }
 
 fn next_entry(intake: &Intake, after: u64) -> Option<KeptEvent> {
-    let (state, hook) = (intake.api.catalog.state(), &intake.hook);
+    let state = intake.api.catalog.state();
+    let hook = &intake.hook;
     let data = state.hook_data.get(&hook.workspace, &hook.name)?;
     data.dropped.after(after).next()
 }
@@ -140,7 +151,8 @@ fn count(fates: Vec<Fate>, response: &mut v1::ReplayHookEventsResponse) -> Optio
 }
 
 fn route(intake: &Intake, event: &KeptEvent) -> Vec<RecordLink> {
-    let (state, hook) = (intake.api.catalog.state(), &intake.hook);
+    let state = intake.api.catalog.state();
+    let hook = &intake.hook;
     let data = state.hook_data.get(&hook.workspace, &hook.name);
     data.map(|data| data.route(event)).unwrap_or_default()
 }
@@ -231,8 +243,10 @@ async fn replay_request(
         if kept.any_sent {
             return Err(SPLIT_DIFFERENTLY.to_owned());
         }
-        (kept.events, kept.dropped) = (count, (0..count).collect());
+        kept.events = count;
+        kept.dropped = (0..count).collect();
     }
+
     let wanted = (0u32..)
         .zip(std::mem::take(&mut items.items))
         .filter(|(index, _)| kept.dropped.binary_search(index).is_ok());
@@ -242,10 +256,11 @@ async fn replay_request(
             event.date(intake.arrived_at);
         }
     }
+
     if let Some(unsent) = unsent {
-        let each = items.items.into_iter();
-        return Ok(each.map(|item| rehearse(intake, item, unsent)).collect());
+        return Ok(items.items.into_iter().map(|item| rehearse(intake, item, unsent)).collect());
     }
+
     let results = intake.replay(items).await.map_err(|r| r.message().to_owned())?.results;
     kept.any_sent |= results.iter().any(EventResult::may_have_been_sent);
     let fates: Vec<Fate> = results.into_iter().map(Fate::from).collect();

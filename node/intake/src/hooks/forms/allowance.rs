@@ -67,7 +67,8 @@ pub struct Allowances(Mutex<HashMap<Key, (u32, Instant)>>);
 impl Allowances {
     /// Counts a submission, unless one of the limits has been reached.
     pub(super) fn take(&self, limits: &[Limit]) -> bool {
-        let (mut all, now) = (self.0.lock(), Instant::now());
+        let mut all = self.0.lock();
+        let now = Instant::now();
         if all.len() >= MAX_ENTRIES {
             // The highest counts stay, so that submitting many addresses once does not reset them.
             let mut live = Vec::from_iter(all.drain().filter(|(_, (_, until))| *until > now));

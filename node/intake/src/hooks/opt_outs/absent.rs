@@ -11,9 +11,11 @@ impl Recorder<'_> {
     pub async fn withhold(&mut self, items: &mut Items, opt_outs: &[Numbered]) {
         for (index, opt_out) in opt_outs {
             let item = &mut items.items[*index];
-            let (Ok(event), None) = (&item.event, &self.failure) else {
+            let Ok(event) = &item.event else { continue };
+            if self.failure.is_some() {
                 continue;
-            };
+            }
+
             let is_unwanted = self.is_unwanted(&event.signal, opt_out).await;
             if self.check(is_unwanted) == Some(true) {
                 let why = "no customer was created, because the person has had their data deleted";

@@ -49,12 +49,11 @@ impl Recorder<'_> {
         consent: &Consent,
         is_own: bool,
     ) -> bool {
-        let (state, space) = (self.api.catalog.state(), &self.hook.workspace);
-        let (Ok(key), Ok(address)) =
-            (Identifier::new(&key.name, &key.value), state.listed_form(space, &consent.address))
-        else {
-            return false;
-        };
+        let state = self.api.catalog.state();
+        let space = &self.hook.workspace;
+        let Ok(key) = Identifier::new(&key.name, &key.value) else { return false };
+        let Ok(address) = state.listed_form(space, &consent.address) else { return false };
+
         let erased = state.erasures.addresses_of(&RecordId::of(space, &key).to_string());
         let who = Subscriber { identifiers: vec![key], ..Subscriber::default() };
         let kept = state.inheritance(space, &who).opt_outs;
@@ -71,6 +70,7 @@ impl Recorder<'_> {
         if consent.time > now + CLOCK_SKEW {
             return Err(Status::invalid_argument("its time is in the future"));
         }
+
         let time = consent.time.min(now);
         let removal = v1::RemoveSuppressionRequest {
             workspace: self.hook.workspace.clone(),
@@ -82,6 +82,7 @@ impl Recorder<'_> {
             topic: String::new(),
         };
         let removed = suppressions::remove(self.api, &CallContext::internal(), &removal).await?;
+
         for key in keys.iter().filter(|_| consent.covers_customer) {
             let record = self.get(key).await?;
             let own = record.as_ref().map(|record| addresses(record, &OptOut::default()));

@@ -109,10 +109,12 @@ impl Recorder<'_> {
             attributes: attributes.to_string().into(),
             ..v1::Signal::default()
         };
+
         // Without a valid identifier there is no customer, and the event is reported as invalid.
         let Ok((customer, input)) = Input::signal(&self.hook.workspace, signal) else {
             return Ok(());
         };
+
         let status = match self.api.send(customer, input, &CallContext::internal()).await {
             Reply::Receipt(_) => return Ok(()),
             other => errors::status_of(other),
@@ -141,6 +143,7 @@ impl Recorder<'_> {
                 found.get_or_insert_default();
                 continue;
             }
+
             // Without an address, only the record can keep the later time, which must outlast
             // consent that arrives late.
             let is_new = true_since(&record, UNSUBSCRIBED)
@@ -150,6 +153,7 @@ impl Recorder<'_> {
                 // An address that arrives at this moment either sees the mark or is seen here.
                 record = self.get(key).await?.unwrap_or(record);
             }
+
             for address in addresses(&record, opt_out) {
                 found.get_or_insert_default().push(address);
             }
@@ -192,6 +196,7 @@ impl Recorder<'_> {
         let mut addresses = Vec::new();
         let mut found = Vec::new();
         let erasures = self.searched.erasures(space);
+
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {
                 continue;
@@ -201,6 +206,7 @@ impl Recorder<'_> {
             if is_linked || !identifies_person(wanted) {
                 continue;
             }
+
             let start: String = wanted.value.chars().take(SEARCHED_CHARACTERS).collect();
             let mut request = v1::ListCustomersRequest {
                 workspace: space.clone(),
@@ -212,8 +218,9 @@ impl Recorder<'_> {
                 if until.is_some_and(|until| Instant::now() >= until) {
                     return Ok(None);
                 }
-                let page = customers.list(CallContext::internal(), request.clone());
-                let page = Box::pin(page).await?;
+                let page =
+                    Box::pin(customers.list(CallContext::internal(), request.clone())).await?;
+
                 // The search also finds longer values that contain this one.
                 let carriers = page
                     .customers
@@ -224,12 +231,14 @@ impl Recorder<'_> {
                 // These customers are unsubscribed even if a later page fails.
                 addresses.extend(self.apply_to(&keys, opt_out).await?.unwrap_or_default());
                 found.extend(keys);
+
                 if page.next_page_token.is_empty() {
                     break;
                 }
                 request.page_token = page.next_page_token;
             }
         }
+
         let key = searched::key(self.hook, opt_out);
         self.searched.finish(key, erasures, found);
         Ok(Some(addresses))

@@ -48,6 +48,7 @@ async fn apply(
     mut change: HookDataChange,
 ) -> Result<HookRoutes, Status> {
     api.require(Feature::HookData)?;
+
     let mut routes = Vec::new();
     if !change.wait.is_empty() {
         api.catalog.await_committed(call.until).await.map_err(not_changed)?;
@@ -56,14 +57,16 @@ async fn apply(
         change.wait.retain(|event| {
             // An event must not overtake those that have waited for the same record.
             let mut keys = event.records.iter();
-            let data = data.filter(|data| !keys.any(|key| data.waiting.has_ready_about(key)));
-            let data = data.filter(|data| !data.is_settling(event, clock::wall().0));
+            let data = data
+                .filter(|data| !keys.any(|key| data.waiting.has_ready_about(key)))
+                .filter(|data| !data.is_settling(event, clock::wall().0));
             let links = data.map(|data| data.route(event)).unwrap_or_default();
             let must_wait = links.is_empty();
             routes.push(HookRoute { links });
             must_wait
         });
     }
+
     if !(change.links.is_empty() && change.wait.is_empty() && change.drop.is_empty()) {
         api.catalog.change_hook_data(change, call.until).await.map_err(not_changed)?;
         api.deliveries.data_changed.notify_one();

@@ -63,6 +63,7 @@ impl<K: Clone> Cache<K> {
         if let Some(set) = sets.get(&key) {
             return Some(set.clone());
         }
+
         let unresolved = sets.iter().filter(|((space, other), set)| {
             let is_settled =
                 |set: &KeySet<K>| !set.keys.is_empty() || is_older(set.tried, REFETCH_PAUSE);
@@ -73,6 +74,7 @@ impl<K: Clone> Cache<K> {
         if unresolved.count() >= UNRESOLVED {
             return None;
         }
+
         if sets.len() >= URLS {
             // URLs that gave no keys must not push out those that did.
             sets.retain(|_, set| !set.try_lock().is_ok_and(|set| set.keys.is_empty()));
@@ -99,10 +101,11 @@ impl<K: Clone> Cache<K> {
         parse: fn(&[u8]) -> Result<Vec<K>, String>,
         matches: impl Fn(&K) -> bool,
     ) -> Result<Vec<K>, String> {
-        let set = self.entry(fetcher.workspace, url).ok_or_else(|| {
+        let entry = self.entry(fetcher.workspace, url).ok_or_else(|| {
             format!("{url} was not fetched, because other fetches from that host have just failed")
         })?;
-        let mut set = set.lock().await;
+        let mut set = entry.lock().await;
+
         let is_due = is_older(set.fetched, MAX_AGE) || !set.keys.iter().any(&matches);
         if is_due && is_older(set.tried, REFETCH_PAUSE) {
             let fetched = get(fetcher, url).await.and_then(|body| parse(&body));
@@ -113,6 +116,7 @@ impl<K: Clone> Cache<K> {
                 set.fetched = Some(Instant::now());
             }
         }
+
         let keys: Vec<K> = set.keys.iter().filter(|k| matches(k)).cloned().collect();
         match &set.error {
             Some(error) if keys.is_empty() => {

@@ -39,6 +39,7 @@ pub(super) async fn verify(
 ) -> Result<(), Refusal> {
     let invalid = |why: &str| Refusal::unauthorized(format!("the token is invalid: {why}"));
     let mut token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token)).map_err(invalid)?;
+
     let is_signed = match (keys, token.algorithm()) {
         (Keys::Shared(secrets), "HS256") => {
             (secrets.iter()).any(|secret| token.is_signed_with_secret(secret.as_bytes()))
@@ -58,6 +59,7 @@ pub(super) async fn verify(
             "the token is not signed by a known key; expected HS256 with a secret, or RS256 or ES256 with `jwks`",
         ));
     }
+
     // A sender may write this number as text.
     if let Some(start) = token.claims.get_mut("nbf")
         && let Some(Ok(seconds)) = start.as_str().map(str::parse)
@@ -65,6 +67,7 @@ pub(super) async fn verify(
         *start = Value::Number(seconds);
     }
     token.check_lifetime(now as f64 / 1e6, START_SKEW).map_err(|why| invalid(&why))?;
+
     for (name, expected) in claims {
         let found = token.claims.get(name).unwrap_or(&Value::Null);
         let values = found.as_array().map_or(std::slice::from_ref(found), Vec::as_slice);

@@ -95,6 +95,7 @@ pub(super) async fn verify(
             envelope.topic_arn
         )));
     };
+
     let url = envelope.certificate_url.as_str();
     if !is_certificate_url(url, &topic.service) {
         return Err(Refusal::unauthorized(format!(
@@ -102,6 +103,7 @@ pub(super) async fn verify(
             topic.service
         )));
     }
+
     let algorithm = match envelope.signature_version.as_str() {
         "1" => &signature::RSA_PKCS1_2048_8192_SHA1_FOR_LEGACY_USE_ONLY,
         "2" => &signature::RSA_PKCS1_2048_8192_SHA256,
@@ -118,6 +120,7 @@ pub(super) async fn verify(
     if !is_signed {
         return Err(Refusal::unauthorized("the signature does not match the certificate"));
     }
+
     match envelope.r#type {
         MessageType::Notification => Ok(Verified::Events),
         // Its token would restore the subscription that someone has just deleted.

@@ -154,6 +154,7 @@ fn merge(
     let invalid = |why: String| Err(errors::invalid_field("endpoint.credentials", why));
     let needed = definition.credentials();
     let is_removed = |one: &v1::EndpointCredential| one.env.is_empty() && one.file.is_empty();
+
     let mut names = BTreeSet::new();
     for one in &credentials {
         let name = one.name.as_str();
@@ -168,6 +169,7 @@ fn merge(
             return invalid(format!("`{name}` has more than one location"));
         }
     }
+
     let kept = stored.credentials.iter().filter(|one| {
         let is_used =
             needed.contains(&one.name.as_str()) || (one.name == credential::URL && is_same_url);
@@ -176,6 +178,7 @@ fn merge(
     credentials.extend(kept.cloned());
     credentials.retain(|one| !is_removed(one));
     credentials.sort_by(|a, b| a.name.cmp(&b.name));
+
     let is_missing = |name: &&&str| credentials.iter().all(|one| one.name != **name);
     match needed.iter().find(is_missing) {
         Some(name) => invalid(format!(

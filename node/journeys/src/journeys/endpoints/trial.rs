@@ -111,6 +111,7 @@ impl EndpointsService {
         let view = self.api.catalog.newest();
         let endpoint = find(&view, space, &request.endpoint)?;
         let trial = self.trial(space, endpoint, &request)?;
+
         let _turn = self.turns.try_acquire().map_err(|_| overloaded("overloaded_trials", RETRY))?;
         if self.api.topology.is_suspended() {
             let why = "the cluster was restored and is suspended until you run `sojourn cluster begin-restored`";
@@ -119,6 +120,7 @@ impl EndpointsService {
         if let Some(why) = self.obstacle(&view, space, endpoint) {
             return Err(not_sent(why));
         }
+
         let mut who = Subscriber::default();
         who.addresses.extend(trial.recipients().map_err(not_sent)?);
         let listing =
@@ -128,6 +130,7 @@ impl EndpointsService {
         if let Some(v1::Suppression { address, .. }) = listing.entries.first() {
             return Err(not_sent(format_args!("{address} is on the suppression list")));
         }
+
         self.api.require_sending(space, "the request")?;
         if call.left() <= MARGIN {
             return Err(not_sent("the deadline leaves no time for a response"));
