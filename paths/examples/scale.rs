@@ -28,17 +28,20 @@ fn used() -> Result<(f64, f64), Box<dyn Error>> {
 
 fn main() -> Result<(), Box<dyn Error>> {
     let times: u32 = std::env::args().nth(1).as_deref().unwrap_or("1").parse()?;
+
     let mut events = Vec::new();
     let mut xes = Xes::new(std::io::stdin().lock());
     while let Some(event) = xes.next_event()? {
         let text = |key: &str| event.get(key).map(|value| value.text.clone());
-        if let (Some(case), Some(activity), Some(time)) =
-            (text(key::CASE), text(key::ACTIVITY), text(key::TIME))
+        if let Some(case) = text(key::CASE)
+            && let Some(activity) = text(key::ACTIVITY)
+            && let Some(time) = text(key::TIME)
         {
             let time: jiff::Timestamp = time.parse()?;
             events.push((case, activity, time.as_microsecond()));
         }
     }
+
     let mut log = LogBuilder::default();
     for round in 0..times {
         for (case, activity, time) in &events {
@@ -52,6 +55,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     drop(events);
     let log = log.build();
+
     let (before, held) = used()?;
     let mut out = std::io::stdout();
     writeln!(
@@ -60,12 +64,14 @@ fn main() -> Result<(), Box<dyn Error>> {
         log.events(),
         log.cases()
     )?;
+
     for name in ["dfg", "variants", "dfg,variants", "all"] {
         // Reset the peak memory, so that it measures only this query.
         std::fs::write("/proc/self/clear_refs", "5")?;
         let (before, held) = used()?;
         let found = report::make(name, &log, &Query::default())?;
         let (after, most) = used()?;
+
         writeln!(
             out,
             "{name}: {:.2} s of CPU, {:.0} MiB more than the log, {} bytes of JSON",

@@ -203,7 +203,8 @@ const MODELS: [(&str, Weights); 6] = [
         0..=2 => vec![1.0; path.len()],
         length => {
             let mut weights = vec![0.2 / (length - 2) as f64; length];
-            (weights[0], weights[length - 1]) = (0.4, 0.4);
+            weights[0] = 0.4;
+            weights[length - 1] = 0.4;
             weights
         }
     }),

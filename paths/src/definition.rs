@@ -184,21 +184,23 @@ impl Definition {
     }
 
     fn check(&self) -> Result<(), String> {
-        let slug = self.paths.len() <= 32
+        let is_slug = self.paths.len() <= 32
             && self.paths.starts_with(|c: char| c.is_ascii_lowercase())
             && self
                 .paths
                 .bytes()
                 .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-        if !slug {
+        if !is_slug {
             return Err(format!(
                 "paths: {:?}: expected a lower-case letter, then letters, digits and _, at most 32",
                 self.paths
             ));
         }
+
         if self.stages.is_empty() && self.touchpoints.is_empty() {
             return Err("it names no signals: add stages or touchpoints".to_owned());
         }
+
         let names: Vec<&str> = self.stages.iter().map(|s| s.stage.as_str()).collect();
         for (at, stage) in self.stages.iter().enumerate() {
             let name = &stage.stage;
@@ -208,32 +210,36 @@ impl Definition {
             if names[..at].contains(&name.as_str()) {
                 return Err(format!("stage {name}: two stages have this name"));
             }
-            let ways = [&stage.on, &stage.all, &stage.sequence];
-            let given = ways.iter().filter(|kinds| !kinds.is_empty()).count();
+
+            let lists = [&stage.on, &stage.all, &stage.sequence];
+            let given = lists.iter().filter(|kinds| !kinds.is_empty()).count();
             if given != 1 {
                 return Err(format!(
                     "stage {name}: expected signals in one of `on`, `all` and `sequence`"
                 ));
             }
+
             let kinds = stage.kinds();
             let twice = (1..kinds.len()).find(|at| kinds[..*at].contains(&kinds[*at]));
             if let Some(at) = twice.filter(|_| !stage.all.is_empty()) {
                 return Err(format!("stage {name}: {} is named twice", kinds[at]));
             }
+
             if stage.within.is_some() && !stage.on.is_empty() {
                 return Err(format!("stage {name}: `within` needs `all` or `sequence`"));
             }
         }
-        let on = self.stages.iter().flat_map(Stage::kinds);
-        for pattern in on.chain(&self.touchpoints) {
+
+        for pattern in self.stages.iter().flat_map(Stage::kinds).chain(&self.touchpoints) {
             let name = pattern.strip_suffix('*').unwrap_or(pattern);
-            let sign = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-            if pattern.is_empty() || !name.chars().all(sign) {
+            let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+            if pattern.is_empty() || !name.chars().all(is_allowed) {
                 return Err(format!(
                     "{pattern:?}: expected a signal type such as bank.paid, or a prefix such as bank.*"
                 ));
             }
         }
+
         for named in self.ends.at.iter().chain(&self.goal) {
             let touchpoint = || self.touchpoints.iter().any(|t| fits(t, named));
             if !names.contains(&named.as_str()) && !touchpoint() {
@@ -439,10 +445,12 @@ stages:
   - { stage: paid, on: bank.paid }
 ";
         let definition = Definition::read(text).expect("a definition");
+
         let conditions: Vec<_> = definition.conditions().collect();
         assert_eq!(conditions, [(2, "large", "signal.data.amount > 1000")]);
         assert!(definition.asks_for("bank.paid") && !definition.asks_for("desk.id"));
         assert!(definition.names("desk.id") && !definition.names("desk.other"));
+
         let large = definition.marked("bank.paid", |_| true).into_owned();
         let small = definition.marked("bank.paid", |_| false).into_owned();
         let events = [

@@ -78,7 +78,9 @@ impl<'a> Chosen<'a> {
         for two in steps.windows(2) {
             *self.edges.entry((two[0], two[1])).or_default() += customers;
         }
-        if let (Some(first), Some(last)) = (steps.first(), steps.last()) {
+        if let Some(first) = steps.first()
+            && let Some(last) = steps.last()
+        {
             if !self.starts.contains(first) {
                 self.starts.push(first);
             }
@@ -123,6 +125,7 @@ impl Draft {
         if followed.is_empty() {
             return None;
         }
+
         let names = names(&chosen.activities);
         let all = log.cases() as u64;
         let mut text = format!(
@@ -131,10 +134,12 @@ impl Draft {
             followed.len(),
             (100 * customers + all / 2) / all.max(1),
         );
+
         let dfg = report::dfg(log);
         let called = |goal| log.number(goal).map_or(goal, |number| log.name(number));
         let goals: Vec<&str> = goals.iter().map(|goal| called(goal)).collect();
         write(&mut text, &chosen, &names, &dfg, &goals);
+
         Some(Draft {
             text,
             paths: followed.len(),
@@ -200,6 +205,7 @@ fn write(
     if several {
         line(text, "variables:\n  first: { type: text, from: signal.type }");
     }
+
     line(text, "stages:");
     if several {
         line(text, &format!("  - stage: {BEGUN}\n    transitions:"));
@@ -208,6 +214,7 @@ fn write(
             line(text, &format!("      - {{ to: {to}, when: vars.first == \"{first}\" }}"));
         }
     }
+
     let mut stops = false;
     for activity in &chosen.activities {
         let stage = &names[activity];
@@ -221,11 +228,13 @@ fn write(
             line(text, &format!("  - {{ stage: {stage}, end: {end} }}"));
             continue;
         }
+
         line(text, &format!("  - stage: {stage}"));
         let wait = longest(dfg, activity, &ways);
         if let Some(wait) = &wait {
             line(text, &format!("    stalled_after: {wait} # 95 % have moved on by then"));
         }
+
         line(text, "    transitions:");
         for (to, times) in ways {
             let way = format!("      - {{ to: {}, on: {to} }} # {times}", names[to]);
@@ -236,6 +245,7 @@ fn write(
             line(text, &format!("      - {{ to: {STOPPED}, after: {wait} }}"));
         }
     }
+
     if stops {
         line(text, &format!("  - {{ stage: {STOPPED}, end: {STOPPED} }}"));
     }
@@ -267,8 +277,8 @@ fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
     let mut names = BTreeMap::new();
     for activity in activities {
         let last = activity.rsplit('.').next().unwrap_or(activity);
-        let plain = last.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        let plain = plain.trim_matches('_');
+        let underscored = last.to_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        let plain = underscored.trim_matches('_');
         let begin = if plain.starts_with(|c: char| c.is_ascii_lowercase()) {
             plain.to_owned()
         } else {

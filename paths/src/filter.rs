@@ -280,16 +280,19 @@ impl Filter {
         if depth > DEEPEST {
             return Err(ReportError::Filter("`not` and `any` are nested too deeply"));
         }
+
         self.on_activities(log, &mut all);
         self.on_event(log, &zone, &mut all);
         self.on_steps(log, &mut all)?;
         self.on_times(&zone, &mut all);
         self.on_cells(scope, &mut all)?;
+
         let tests = self.own_tests(log, Counts::Paths)?;
         if !tests.is_empty() {
             let test = Test::All(tests);
             all.push(Box::new(move |case| test.holds_anywhere(case)));
         }
+
         if !self.any.is_empty() {
             let ways: Vec<Vec<Condition>> = self
                 .any
@@ -298,6 +301,7 @@ impl Filter {
                 .collect::<Result<_, _>>()?;
             all.push(Box::new(move |case| ways.iter().any(|way| way.iter().all(|c| c(case)))));
         }
+
         if let Some(not) = &self.not {
             let not = not.conditions(scope, depth + 1)?;
             all.push(Box::new(move |case| !not.iter().all(|c| c(case))));
@@ -310,10 +314,12 @@ impl Filter {
             let has = chosen(log, &self.has);
             all.push(Box::new(move |case| case.activities.iter().any(|a| has[*a as usize])));
         }
+
         if !self.lacks.is_empty() {
             let lacks = chosen(log, &self.lacks);
             all.push(Box::new(move |case| !case.activities.iter().any(|a| lacks[*a as usize])));
         }
+
         if !self.repeats.is_empty() {
             let repeated: Vec<Activity> = (0..)
                 .zip(chosen(log, &self.repeats))
@@ -327,18 +333,21 @@ impl Filter {
                 })
             }));
         }
+
         if !self.begins.is_empty() {
             let begins = chosen(log, &self.begins);
             all.push(Box::new(move |case| {
                 case.activities.first().is_some_and(|a| begins[*a as usize])
             }));
         }
+
         if !self.ends.is_empty() {
             let ends = chosen(log, &self.ends);
             all.push(Box::new(move |case| {
                 case.activities.last().is_some_and(|a| ends[*a as usize])
             }));
         }
+
         if !self.path.is_empty() {
             let path: Vec<_> = self.path.iter().map(|name| log.number(name)).collect();
             all.push(Box::new(move |case| {
@@ -386,6 +395,7 @@ impl Filter {
                 })
             }));
         }
+
         if let Some(Pair(from, to)) = &self.later {
             let from = chosen(log, from);
             let to = chosen(log, to);
@@ -393,6 +403,7 @@ impl Filter {
         } else if self.directly.is_none() && self.wait_s != Range::default() {
             return Err(ReportError::Filter("`wait_s` needs `directly` or `later`"));
         }
+
         if let Some(flow) = &self.flow {
             let anchored = matches!(flow.report, FlowReport::PathsFrom | FlowReport::PathsTo);
             if anchored && flow.anchor.is_none() {

@@ -5,7 +5,8 @@
 //! use sojourn_paths::{Event, LogBuilder, Query, report};
 //!
 //! let mut log = LogBuilder::default();
-//! for (customer, activity, time) in [("ann", "asked", 0), ("ann", "paid", 7_000_000), ("bob", "asked", 1_000_000)] {
+//! let events = [("ann", "asked", 0), ("ann", "paid", 7_000_000), ("bob", "asked", 1_000_000)];
+//! for (customer, activity, time) in events {
 //!     log.add(&Event { case: customer, activity, time, start: None })?;
 //! }
 //! let starts = report::make("start_activities", &log.build(), &Query::default())?;

@@ -171,18 +171,21 @@ impl Log {
             .chain([(START.into(), None), (END.into(), None)])
             .collect();
         names.sort_unstable();
+
         let mut numbers = vec![0; activities.numbers.len()];
         for (sorted, (_, stored)) in (0..).zip(&names) {
             if let Some(stored) = stored {
                 numbers[*stored as usize] = sorted;
             }
         }
+
         let others = activities
             .aliases
             .iter()
             .filter(|(_, number)| cases.is_used(**number))
             .map(|(name, number)| (name.clone(), numbers[*number as usize]))
             .collect();
+
         Log {
             names: names.into_iter().map(|(name, _)| name).collect(),
             others,

@@ -148,6 +148,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
 ) -> Result<Value, ReportError> {
     const WARNINGS: &str = key::WARNINGS.name();
     let request = Request::new(names, query)?;
+
     let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
     for name in request.names.iter().copied().filter(|name| *name != WARNINGS) {
         let needed = definition.for_query(query, name);
@@ -159,6 +160,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
     if groups.is_empty() {
         groups.push((definition.for_query(query, names), Vec::new()));
     }
+
     let has_warnings = request.names.contains(&WARNINGS);
     let mut reports = Map::new();
     let mut warnings = Vec::new();
@@ -171,6 +173,7 @@ pub fn make_with_definition<L: Borrow<Log>>(
             warnings.extend(found);
         }
     }
+
     if has_warnings {
         reports.insert(WARNINGS.to_owned(), Value::Array(warnings));
     }
@@ -252,6 +255,7 @@ pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
 /// Computes one report, or returns `None` if the query lacks what it needs.
 fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
     let Scope { log, query, .. } = scope;
+
     // Going through the key checks that each report has the type that its readers expect.
     macro_rules! by_key {
         ($($key:ident => $report:expr,)*) => {

@@ -9,7 +9,8 @@
 //! use std::sync::Arc;
 //!
 //! let case = Arc::new(Case::new("173"));
-//! let event = Event::new(case, "A_SENT", "2011-10-01T00:38:44Z").with(Attribute::new("amount", Kind::Int, "20000"));
+//! let event = Event::new(case, "A_SENT", "2011-10-01T00:38:44Z")
+//!     .with(Attribute::new("amount", Kind::Int, "20000"));
 //! let mut outline = Outline::new(Format::Csv);
 //! outline.see(&event);
 //! let mut log = Writer::new(Vec::new(), outline)?;

@@ -168,7 +168,8 @@ proptest! {
             let links = make(report, &rows, &Query::default());
             let mut flows: BTreeMap<(u64, String), i64> = BTreeMap::new();
             for link in links.as_array().unwrap() {
-                let (step, n) = (link[0].as_u64().unwrap(), link[3].as_i64().unwrap());
+                let step = link[0].as_u64().unwrap();
+                let n = link[3].as_i64().unwrap();
                 let name = |at: usize| link[at].as_str().unwrap().to_owned();
                 *flows.entry((step, name(1))).or_default() -= n;
                 *flows.entry((step + 1, name(2))).or_default() += n;
@@ -225,7 +226,8 @@ proptest! {
         let names = |key: &str| -> Vec<&str> {
             model[key].as_array().unwrap().iter().map(|name| name.as_str().unwrap()).collect()
         };
-        let (starts, ends) = (names("starts"), names("ends"));
+        let starts = names("starts");
+        let ends = names("ends");
         let edges: Vec<(&str, &str)> = model["edges"].as_array().unwrap().iter()
             .map(|edge| (edge[0].as_str().unwrap(), edge[1].as_str().unwrap())).collect();
         let cost = |case: &[&str]| -> u64 {
@@ -355,8 +357,10 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
             rows.push((case, 1, if first { 600 } else { 130 } + case as i64 % 7));
         }
     }
+
     let asked = json!({ "compare": { "group": { "has": "first" } }, "goals": "buy" });
     let query: Query = serde_json::from_value(asked).expect("a query");
+
     let mut log = LogBuilder::default();
     for (case, activity, time) in &rows {
         let event = Event {
@@ -371,13 +375,16 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
             log.add(&event).expect("no reserved name");
         }
     }
+
     let hidden = Query { hide: vec!["fir*".to_owned()], ..Query::default() };
     let log = log.build();
     assert_eq!(report::make("summary", &log, &hidden).expect("a report")["activities"], 3);
+
     let found = report::make("compare", &log, &query).expect("a report");
     assert_eq!(found["cases"], json!([100, 100]));
     assert_eq!(found["goal"]["share"], json!([0.8, 0.4]));
     assert_eq!(found["goal"]["differs"], true);
+
     let named = |rows: &Value, differs: &str, keys: &[&str]| -> Vec<String> {
         rows.as_array()
             .expect("rows")
@@ -393,6 +400,7 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
     };
     assert_eq!(named(&found["activities"], "differs", &["activity"]), ["buy", "call", "first"]);
     assert_eq!(named(&found["follows"], "wait_differs", &["from", "to"]), ["call buy"]);
+
     // This filter matches every case, so the second group is empty and nothing differs.
     let asked = json!({ "compare": { "group": { "duration_s": { "min": 0 } } } });
     let query: Query = serde_json::from_value(asked).expect("a query");
@@ -435,6 +443,7 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
         add("cat", &format!("rare {name:03}"), "2026-12-24T10:00:00Z");
     }
     let log = log.build();
+
     let pivot = |asked: Value| {
         let query = serde_json::from_value(json!({ "pivot": asked })).expect("a query");
         report::make("pivot", &log, &query).expect("a report")
@@ -448,6 +457,7 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
             .map(|column| column["key"].clone())
             .collect()
     };
+
     assert_eq!(keys("month", "UTC"), ["2026-10", "2026-11", "2026-12"]);
     assert_eq!(keys("month", "Europe/Amsterdam"), ["2026-11", "2026-12"]);
     let weeks: Vec<String> = (44..=52).map(|week| format!("2026-W{week}")).collect();
@@ -456,6 +466,7 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     assert_eq!(keys("weekday", "Europe/Amsterdam"), ["1", "2", "3", "4", "5", "6", "7"]);
     let hours: Vec<String> = (0..=11).map(|hour| format!("{hour:02}")).collect();
     assert_eq!(keys("hour", "Europe/Amsterdam"), hours);
+
     let found = pivot(json!({ "rows": "activity" }));
     let rows = found["rows"].as_array().expect("rows");
     assert_eq!((rows.len(), &rows[0]["key"]), (201, &json!("ask")));
@@ -463,6 +474,7 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     assert_eq!(rows[200], json!({ "key": null, "others": 7, "select": { "not": named } }));
     assert_eq!(found["table"][200]["all"]["times"], 7);
     assert_eq!(found["table"][200]["all"]["cases"], 1);
+
     let wrong = json!({ "pivot": { "rows": "activity", "time_zone": "Mars/Olympus" } });
     let error = serde_json::from_value::<Query>(wrong).expect_err("no zone");
     assert!(error.to_string().contains("expected a time zone"), "{error}");

@@ -19,6 +19,7 @@ impl Chain {
         let mut steps = vec![vec![0.0; size]; size];
         let mut converts = vec![0.0; size];
         let mut leaves = vec![0.0; size];
+
         for path in paths {
             let all = path.conversions + path.nulls;
             let mut from = channels;
@@ -30,18 +31,21 @@ impl Chain {
             converts[from] += path.conversions;
             leaves[from] += all;
         }
+
         for from in 0..size {
             if leaves[from] > 0.0 {
                 steps[from].iter_mut().for_each(|step| *step /= leaves[from]);
                 converts[from] /= leaves[from];
             }
         }
+
         let visits = visits(&steps);
         // The probability of eventually converting from a given state.
         let from = |place: usize| -> f64 {
             visits[place].iter().zip(&converts).map(|(visits, converts)| visits * converts).sum()
         };
         let conversion = from(channels);
+
         let effects = (0..channels)
             .map(|channel| {
                 // Removing a channel loses P(reaching it) * P(converting from it). The first factor
@@ -71,6 +75,7 @@ fn visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
             row
         })
         .collect();
+
     for at in 0..size {
         let mut pivot = std::mem::take(&mut rows[at]);
         let by = pivot[at];
@@ -85,5 +90,6 @@ fn visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
         }
         rows[at] = pivot;
     }
+
     rows.into_iter().map(|row| row[size..].to_vec()).collect()
 }

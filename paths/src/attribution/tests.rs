@@ -61,6 +61,7 @@ fn walked(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
         ends.push((END, f64::from(*conversions)));
         ends.push(("", f64::from(*nulls)));
     }
+
     let mut at = HashMap::from([(START, 1.0)]);
     let mut converted = 0.0;
     for _ in 0..2_000 {

@@ -15,6 +15,7 @@ impl Definition {
         let Some((first, others)) = all.split_first() else {
             return Err("there is nothing to merge".to_owned());
         };
+
         let mut merged = first.clone();
         name.clone_into(&mut merged.paths);
         for other in others {
@@ -31,6 +32,7 @@ impl Definition {
                     }
                 }
             }
+
             for (variable, source) in &other.variables {
                 let known = merged.variables.entry(variable.clone());
                 if known.or_insert_with(|| source.clone()) != source {
@@ -40,6 +42,7 @@ impl Definition {
                     ));
                 }
             }
+
             add(&mut merged.touchpoints, &other.touchpoints);
             add(&mut merged.ends.at, &other.ends.at);
             // `None` means no timeout, so it wins over any duration.
@@ -58,12 +61,14 @@ impl Definition {
         let mut line = |line: String| {
             let _ = writeln!(text, "{line}"); // writing to a String does not fail
         };
+
         if !self.title.is_empty() {
             line(format!("title: {}", quoted(&self.title)));
         }
         if let Some(goal) = &self.goal {
             line(format!("goal: {}", quoted(goal)));
         }
+
         if !self.stages.is_empty() {
             line("stages:".to_owned());
         }
@@ -76,15 +81,17 @@ impl Definition {
                     keys.push(format!("{key}: {}", list(kinds)));
                 }
             }
-            let within = stage.within.map(|within| format!("within: {}", span(within)));
-            let asked = stage.where_.as_ref();
-            keys.extend(within);
-            keys.extend(asked.map(|asked| format!("where: {}", quoted(asked))));
+            keys.extend(stage.within.map(|within| format!("within: {}", span(within))));
+            keys.extend(
+                stage.where_.as_ref().map(|condition| format!("where: {}", quoted(condition))),
+            );
             line(format!("  - {{ {} }}", keys.join(", ")));
         }
+
         if !self.touchpoints.is_empty() {
             line(format!("touchpoints: {}", list(&self.touchpoints)));
         }
+
         if !self.variables.is_empty() {
             line("variables:".to_owned());
         }
@@ -97,6 +104,7 @@ impl Definition {
             };
             line(format!("  {}: {source}", quoted(name)));
         }
+
         let after = self.ends.after.map_or_else(|| "never".to_owned(), span);
         line(format!("ends: {{ after: {after}, at: {} }}", list(&self.ends.at)));
         if self.repeats == Repeats::Keep {

@@ -13,36 +13,13 @@ impl Definition {
         // Validation guarantees that stage names are unique and not reserved.
         let stages: Vec<Option<Activity>> =
             self.stages.iter().map(|stage| paths.activity(&stage.stage).ok()).collect();
-        let mut titles: Vec<Option<&str>> = vec![None; log.names().len()];
-        for (title, number) in log.others() {
-            titles[number as usize] = title.split(MARK).next();
-        }
-        let is_stage = |name: &str| self.stages.iter().any(|stage| stage.stage == name);
-        let mut touchpoints: HashMap<String, Activity> = HashMap::new();
-        let mut meanings = Vec::new();
-        for (name, title) in log.names().iter().zip(titles) {
-            let title = title.filter(|title| !is_stage(title));
-            meanings.push(self.meaning(name, |kind| {
-                let number = paths.activity(title.unwrap_or(kind)).ok()?;
-                if title.is_some() && !is_stage(kind) {
-                    paths.also(number, kind);
-                }
-                touchpoints.insert(kind.to_owned(), number);
-                Some(number)
-            }));
-        }
-        let ends: Vec<Activity> = self
-            .ends
-            .at
-            .iter()
-            .filter_map(|name| match touchpoints.get(name) {
-                Some(number) if !is_stage(name) => Some(*number),
-                _ => paths.activity(name).ok(),
-            })
-            .collect();
+
+        let (meanings, ends) = self.resolve_activities(log, &mut paths);
+
         let mut rows = CaseRows::default();
         let mut values: Vec<u32> = Vec::new();
         let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
+
         log.each(|case| {
             let mut number = 0;
             // Adds the path whose last event has the index `at`, and returns the index of the first
@@ -57,20 +34,24 @@ impl Definition {
                         .zip(case.cells(end))
                         .for_each(|(value, cell)| *value = cell.latest());
                 }
+
                 number += 1;
                 let whose = CaseId { values: &values, ..case.whose };
                 paths.add_path(whose, number, rows, last.time);
                 rows.start_path();
                 end.map_or(case.times.len(), |end| end + 1)
             };
+
             rows.start(log.columns());
             // The index of the first signal whose values `rows` has not seen.
             let mut unseen = 0;
             patterns.iter_mut().for_each(|p| p.times.fill(None));
             let mut last: Option<(Step, usize)> = None;
+
             for (at, activity) in case.activities.iter().enumerate() {
                 let meaning = &meanings[*activity as usize];
                 let time = case.times[at];
+
                 // The first matching stage counts, but all patterns still advance.
                 let mut reached = meaning.stage;
                 for (stage, parts) in &meaning.parts {
@@ -85,28 +66,66 @@ impl Definition {
                 let Some(activity) = activity else {
                     continue;
                 };
+
                 let step = Step { activity, time, start: case.starts[at] };
                 let ended = last.filter(|(last, _)| {
                     let silence = self.ends.after;
                     ends.contains(&last.activity)
                         || silence.is_some_and(|silence| step.time - last.time > silence)
                 });
-                let again = last.is_some_and(|(last, _)| last.activity == activity);
+                let is_repeat = last.is_some_and(|(last, _)| last.activity == activity);
                 last = Some((step, at));
                 if let Some((last, last_at)) = ended {
                     unseen = finish(&mut rows, last, last_at).min(at);
-                } else if again && self.repeats == Repeats::Merge {
+                } else if is_repeat && self.repeats == Repeats::Merge {
                     continue;
                 }
+
                 (unseen..=at).for_each(|signal| rows.follow(case.cells(signal)));
                 unseen = at + 1;
                 rows.add(step);
             }
+
             if let Some((last, at)) = last {
                 finish(&mut rows, last, at);
             }
         });
+
         paths.build()
+    }
+
+    /// Registers the touchpoints in `paths`. Returns the meaning of each of the log's activities, and
+    /// the activities that end a path.
+    fn resolve_activities(
+        &self,
+        log: &Log,
+        paths: &mut LogBuilder,
+    ) -> (Vec<Meaning>, Vec<Activity>) {
+        let mut titles: Vec<Option<&str>> = vec![None; log.names().len()];
+        for (title, number) in log.others() {
+            titles[number as usize] = title.split(MARK).next();
+        }
+
+        let is_stage = |name: &str| self.stages.iter().any(|stage| stage.stage == name);
+        let mut touchpoints: HashMap<String, Activity> = HashMap::new();
+        let mut meanings = Vec::new();
+        for (name, title) in log.names().iter().zip(titles) {
+            let title = title.filter(|title| !is_stage(title));
+            meanings.push(self.meaning(name, |kind| {
+                let number = paths.activity(title.unwrap_or(kind)).ok()?;
+                if title.is_some() && !is_stage(kind) {
+                    paths.also(number, kind);
+                }
+                touchpoints.insert(kind.to_owned(), number);
+                Some(number)
+            }));
+        }
+
+        let ends = self.ends.at.iter().filter_map(|name| match touchpoints.get(name) {
+            Some(number) if !is_stage(name) => Some(*number),
+            _ => paths.activity(name).ok(),
+        });
+        (meanings, ends.collect())
     }
 
     /// Returns the index of the last signal that sets values for the path whose last event has the
@@ -123,6 +142,7 @@ impl Definition {
         let mut parts = name.split(MARK);
         let kind = parts.next().unwrap_or_default();
         let marks: Vec<usize> = parts.filter_map(|mark| mark.parse().ok()).collect();
+
         let mut meaning = Meaning::default();
         for (at, stage) in self.stages.iter().enumerate() {
             if stage.where_.is_some() && !marks.contains(&at) {
@@ -144,6 +164,7 @@ impl Definition {
                 meaning.stage.get_or_insert(at);
             }
         }
+
         if self.touchpoints.iter().any(|pattern| fits(pattern, kind)) {
             meaning.touchpoint = number(kind);
         }

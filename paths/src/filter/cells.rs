@@ -215,6 +215,7 @@ impl Filter {
         if let Some(cohort) = &self.cohort {
             all.push(cohort.condition(scope)?);
         }
+
         if self.credited.is_some() || self.converted_with_value {
             let needs_value = self.converted_with_value;
             let any = Credited { all: true, ..Credited::default() };
@@ -226,9 +227,11 @@ impl Filter {
                 shares(case).iter().any(|(_, amount)| !needs_value || amount.is_some())
             }));
         }
+
         if let Some(wanted) = self.converted {
             all.push(converted(scope, wanted)?);
         }
+
         if let Some(span) = self.converted_at {
             let goals = scope.goals().ok_or(NEEDS_GOALS)?;
             let times = span.resolve(&zone);
@@ -236,9 +239,11 @@ impl Filter {
                 goals.first(case).is_some_and(|at| times.contains(&case.times[at]))
             }));
         }
+
         if let Some(wanted) = self.merged {
             all.push(Box::new(move |case| case.is_merged() == wanted));
         }
+
         if let Some(span) = self.exited {
             let exits = scope.exits();
             let times = span.resolve(&zone);
@@ -246,6 +251,7 @@ impl Filter {
                 exits.time(case).is_some_and(|time| times.contains(&time))
             }));
         }
+
         if let Some(wanted) = self.open {
             let exits = scope.exits();
             all.push(Box::new(move |case| exits.is_open(case) == wanted));
@@ -267,10 +273,12 @@ impl Cell {
         let metric = self.metric;
         let axes = axes(scope, &self.at, &zone, counting.counts)?;
         let counter = Counter::new(scope, counting)?;
+
         let is_amount = matches!(metric, Metric::Value | Metric::Mean);
         if is_amount && counter.measure.is_none() {
             return Err(ReportError::Filter("the metric `value` needs `measure`"));
         }
+
         Ok(Box::new(move |case| {
             let is_here = |counted: &Counted| {
                 axes.iter().all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
@@ -287,6 +295,7 @@ impl Cell {
             if !is_amount {
                 return events.map(|counted| (counted.located_by, None)).collect();
             }
+
             let mut shares: Vec<(usize, Option<i128>)> = Vec::new();
             match counter.path_amount(case) {
                 Some(amount) => {
@@ -328,6 +337,7 @@ impl Depth {
                 ));
             }
         };
+
         let funnel = Funnel {
             steps: self.steps.clone(),
             window_s: self.window_s,
@@ -341,17 +351,20 @@ impl Depth {
             (false, false) => FunnelMode::Loose,
         };
         let walker = RefCell::new(Walker::new(scope, &funnel, mode)?);
+
         let axes = axes(scope, &self.at, &scope.query.zone(), Counts::Events)?;
         let split_at = self.split_at;
         let step = depths.start().saturating_sub(1);
         let took = self.took.map(|Took { from_s, to_s }| {
             from_s.map_or(i64::MIN, micros)..to_s.map_or(i64::MAX, micros)
         });
+
         Ok(Box::new(move |case| {
             let mut walker = walker.borrow_mut();
             let periods = || axes.iter().filter(|(axis, _)| axis.is_event_time());
             let places = walker
                 .walk(case, |at| periods().all(|(axis, matches)| matches(axis.code(case, at))));
+
             let is_here = |(axis, matches): &(Axis, Matcher)| {
                 !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
             };
@@ -373,6 +386,7 @@ impl CohortCell {
         if self.uses_goals() && scope.query.goals.is_empty() {
             return Err(NEEDS_GOALS);
         }
+
         let defaults = Cohorts::default();
         let asked = Cohorts {
             period: self.period.unwrap_or(defaults.period),
@@ -382,10 +396,12 @@ impl CohortCell {
             ..defaults
         };
         let follower = Follower::new(scope, &asked)?;
+
         let times = self.in_.resolve(&scope.query.zone());
         let active_in = self.active_in;
         let converted_in = self.converted_in;
         let converted = self.converted;
+
         Ok(Box::new(move |case| {
             let Some(start) = follower.start(case) else {
                 return false;

@@ -45,6 +45,7 @@ impl Credited {
         let weigh = attribution::weights(model).ok_or(ReportError::Filter(
             "`credited` needs the name of an attribution model, such as last_touch",
         ))?;
+
         let channel = self.channel.as_ref().map(|name| channels.number(scope.log, name));
         let all = self.all;
         let share = self.share;
@@ -64,6 +65,7 @@ impl Credited {
                 (own > 0.0).then(|| own / weights.iter().sum::<f64>())
             }
         };
+
         Ok(Box::new(move |case| {
             let shares = channels.conversions(case).into_iter().filter_map(|(goal, amount)| {
                 let credit =

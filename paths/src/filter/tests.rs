@@ -51,12 +51,14 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
             assert_eq!(found(&log, filter.clone()), *counted, "seed {seed}: {filter}");
             figures += 1;
         };
+
         let steps = json!(["asked", ["called", "left"], "paid"]);
         let config = json!({
             "anchor_from": "called", "anchor_to": "paid", "goals": "paid",
             "funnel": { "steps": steps, "window_s": 7200 },
         });
         let all = made(&log, "all", config);
+
         for (name, row) in all["dropoff"].as_object().expect("an object") {
             same(json!({ "has": name }), &row["cases"]);
             same(json!({ "ends": name }), &row["ends"]);
@@ -73,6 +75,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
         for row in rows(&all["variants"]["top"]) {
             same(json!({ "path": row["path"] }), &row["count"]);
         }
+
         for report in ["sankey", "sankey_collapsed", "paths_from", "paths_to"] {
             let (anchor, links) = match all[report].get("links") {
                 Some(links) => (&all[report]["anchor"], links),
@@ -84,6 +87,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
                 same(json!({ "flow": flow }), &row[3]);
             }
         }
+
         for mode in rows(&all["funnel"]) {
             for (at, row) in rows(&mode["steps"]).iter().enumerate() {
                 let depth = |key: &str| {
@@ -96,6 +100,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
                 }
             }
         }
+
         for (columns, key) in [("week", "at"), ("begun_month", "begun")] {
             let asked = json!({ "pivot": { "rows": "activity", "columns": columns } });
             let table = made(&log, "pivot", asked);
@@ -115,12 +120,14 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
                 }
             }
         }
+
         let table = made(&log, "pivot", json!({ "pivot": { "rows": "next" }, "goals": "paid" }));
         for (row, cells) in rows(&table["rows"]).iter().zip(rows(&table["table"])) {
             same(json!({ "event": { "next": row["key"] } }), &cells["all"]["cases"]);
         }
         assert_eq!(table["all"]["all"]["times"], all["summary"]["events"]);
         same(json!({ "has": "paid" }), &table["all"]["all"]["converted"]);
+
         for row in rows(&all["cohorts"]) {
             let month = row["cohort"].as_str().expect("a month");
             let next = match month {
@@ -134,6 +141,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
             same(json!({ "begun": begun }), &row["size"]);
         }
     }
+
     assert!(figures > 1_000, "{figures}");
 }
 
@@ -142,6 +150,7 @@ fn conditions_are_combined() {
     let log = log(7);
     let all = log.cases() as u64;
     let count = |filter: Value| found(&log, filter).as_u64().expect("a number");
+
     let paid = json!({ "has": "paid" });
     let left = json!({ "has": "left" });
     let both = count(json!([paid, left]));
@@ -153,6 +162,7 @@ fn conditions_are_combined() {
     assert_eq!(count(json!({ "has": ["paid", "left"] })), count(json!({ "any": [paid, left] })));
     assert_eq!(count(json!({ "not": paid })), all - count(paid));
     assert_eq!(count(json!({})), all);
+
     // `wait_s` restricts the time between the two activities.
     let later = |min: i64, max: i64| {
         count(json!({ "later": ["asked", "paid"], "wait_s": { "min": min, "max": max } }))
@@ -160,6 +170,7 @@ fn conditions_are_combined() {
     assert_eq!(later(0, 1_000_000), count(json!({ "later": ["asked", "paid"] })));
     assert!(later(7_200, 10_800) > 0);
     assert_eq!(later(1, 3_599), 0);
+
     let long = json!({ "events": { "min": 3 }, "duration_s": { "min": 3600, "max": 7200 } });
     let shown = made(&log, "cases", json!({ "filter": long, "cases_top": 1000 }));
     assert!(shown["total"].as_u64() > Some(0));
@@ -216,9 +227,11 @@ fn what_is_wrong_is_named() {
         };
         assert!(why.contains(says), "{filter}: {why}");
     }
+
     let many = json!({ "filter": vec![json!({}); 1_001] });
     let query: Query = serde_json::from_value(many).expect("a query");
     assert!(report::make("cases", &log, &query).is_err());
+
     // Excessive nesting is rejected.
     let mut filter = json!({});
     for _ in 0..20 {

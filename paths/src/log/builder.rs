@@ -189,16 +189,19 @@ impl LogBuilder {
     fn finish_arriving(&mut self) {
         let mut names: Vec<_> = std::mem::take(&mut self.indexes).into_iter().collect();
         names.sort_unstable();
+
         let mut steps: Vec<(u32, Step)> = Vec::new();
         let mut rows = CaseRows::default();
         for (name, at) in names {
             let mut case = std::mem::take(&mut self.arriving[at]);
             steps.clear();
             steps.extend((1..).zip(trace::steps_with(&case.bytes, self.cases.with_start)));
+
             // The sorts are stable, so whatever has the same time stays in order of arrival.
             steps.sort_by_key(|(_, step)| step.time);
             let order = |value: &Arrived| (value.time, value.events, !value.is_own);
             case.values.sort_by_key(order);
+
             let mut values = case.values.iter().peekable();
             rows.start(self.cases.columns);
             for &(number, step) in &steps {
@@ -213,6 +216,7 @@ impl LogBuilder {
                 rows.add(step);
             }
             values.for_each(|later| rows.set(later.column as usize, later.value));
+
             let whose = CaseId {
                 identifier: "",
                 name: &name,
@@ -290,6 +294,7 @@ impl Log {
         // Reserve room for every case. Untouched memory pages cost nothing, whereas growing would
         // copy the columns repeatedly.
         cases.reserve(&[&self.cases]);
+
         let mut rows = CaseRows::default();
         self.each_row(|one, row| {
             if !case(one) {
@@ -303,9 +308,9 @@ impl Log {
                 }
             }
             let steps = rows.steps.iter().copied();
-            let seen = Some(row.last_seen);
-            cases.push(row.whose, row.path, steps, &rows.cells, seen);
+            cases.push(row.whose, row.path, steps, &rows.cells, Some(row.last_seen));
         });
+
         let variables = self.variables.clone();
         let values = self.values.clone();
         Log::new(self.activities.clone(), variables, values, Arc::new(cases))

@@ -149,18 +149,22 @@ impl Cases {
         if self.events() == before {
             return;
         }
+
         self.last_time = self.last_time.max(self.times.last().copied());
         let known = self.identifiers.iter().position(|known| **known == *whose.identifier);
         let identifier = known.unwrap_or_else(|| {
             self.identifiers.push(whose.identifier.into());
             self.identifiers.len() - 1
         });
+
         self.names.push_str(whose.name);
         self.values.extend_from_slice(whose.values);
         self.values.resize((self.len() + 1) * self.variables, 0);
+
         self.cells.extend_from_slice(cells);
         let all = self.events() * self.columns;
         self.cells.resize(all, EventValue::default());
+
         self.heads.push(Head {
             key: whose.key,
             last_seen: last_seen.unwrap_or(self.times[self.events() - 1]),

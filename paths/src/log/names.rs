@@ -52,7 +52,7 @@ impl Activities {
             .collect();
         for (title, numbers) in found {
             let is_taken = self.numbers.get(&*title).is_some_and(|other| !renamed.contains(other));
-            if let ([number], false) = (&numbers[..], is_taken) {
+            if !is_taken && let [number] = &numbers[..] {
                 self.alias(*number, &title);
             }
         }

@@ -80,8 +80,8 @@ impl Query {
     /// pivot table's `after`.
     pub(crate) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
         let funnel = self.funnel.iter().flat_map(|funnel| &funnel.steps);
-        let cohorts = self.cohorts.iter();
-        let cohorts = cohorts.flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
+        let cohorts =
+            self.cohorts.iter().flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
         let after = self.pivot.iter().flat_map(|pivot| &pivot.after);
         funnel.chain(cohorts).chain(after.flat_map(|after| [&after.event, &after.then]))
     }

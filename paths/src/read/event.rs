@@ -46,6 +46,7 @@ impl Value {
         if text.is_empty() {
             return Ok(None);
         }
+
         let quoted = |text: &str| serde_json::Value::from(text).to_string();
         Ok(Some(match self.kind {
             Kind::Text => quoted(&self.text),

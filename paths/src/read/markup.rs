@@ -74,6 +74,7 @@ impl<R: BufRead> Markup<R> {
         }
         let line = lines.line;
         self.buffer.clear();
+
         // The fast path bypasses the parser, so it is safe only inside the root element, and not
         // while the parser is reading text.
         if self.last != Last::Text
@@ -84,6 +85,7 @@ impl<R: BufRead> Markup<R> {
             let text = std::str::from_utf8(&self.buffer).unwrap_or_default();
             return Ok(Piece::Empty(Tag::simple(text, simple, line)));
         }
+
         let piece = self
             .reader
             .read_event_into(&mut self.buffer)
@@ -93,6 +95,7 @@ impl<R: BufRead> Markup<R> {
             Xml::Text(_) | Xml::CData(_) | Xml::GeneralRef(_) => Last::Text,
             _ => Last::Other,
         };
+
         Ok(match piece {
             Xml::Start(tag) => {
                 self.depth += 1;

@@ -84,10 +84,12 @@ impl<R: BufRead> Ocel<R> {
         if self.cases.is_empty() {
             return;
         }
+
         let mut attributes = event.attributes.list;
         for attribute in &mut attributes {
             self.objects.type_of(&event.kind, attribute);
         }
+
         let texts = [
             (key::ACTIVITY, Kind::Text, event.kind),
             (key::TIME, Kind::Time, event.time),
@@ -98,6 +100,7 @@ impl<R: BufRead> Ocel<R> {
             .filter(|(_, _, text)| !text.is_empty())
             .map(|(key, kind, text)| Attribute::new(key, kind, text));
         attributes.splice(0..0, own);
+
         self.event = Event { line: event.line, case: None, attributes };
     }
 }

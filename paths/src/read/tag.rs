@@ -82,6 +82,7 @@ impl<'a> Tag<'a> {
                 }));
             }
         };
+
         let mut values = [const { None }; N];
         // Skip the check for duplicate attributes, which takes quadratic time.
         for attribute in tag.attributes().with_checks(false) {

@@ -91,6 +91,7 @@ fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
             "<trace>{name}<event><string key=\"concept:name\" value=\"{activity}\"/></event><event/></trace>"
         )
     };
+
     let names = |traces: &[String]| {
         let log = format!("<log>{}</log>", traces.concat());
         let mut reader = Xes::new(log.as_bytes());
@@ -103,13 +104,16 @@ fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
         names.dedup();
         names
     };
+
     let empty = "<string key=\"concept:name\" value=\" \"/>";
     let traces = [trace("", "A"), trace("", "B"), trace("", "A"), trace(empty, "A")];
     let found = names(&traces);
     assert_eq!(found.len(), 4, "{found:?}");
     assert!(found.iter().all(|name| name.starts_with("unnamed-")));
+
     // The same traces get the same names in another export.
     assert_eq!(names(&traces[1..])[..2], [found[1].clone(), found[0].clone()]);
+
     let same = "<string key=\"concept:name\" value=\"7\"/>";
     assert_eq!(names(&[trace(same, "A"), trace(same, "B")]), ["7"]);
 }
@@ -122,6 +126,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
         "<log><trace>\n<event>{}",
         format!("<string key=\"a\" value=\"{}\"/>", "b".repeat(1 << 20)).repeat(17)
     );
+
     let cases = [
         ("", "line 1: the file is empty, expected an event log in XES"),
         ("\n<!-- x -->", "line 2: the file is empty, expected an event log in XES"),
@@ -158,6 +163,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
         let log: String = log.chars().take(80).collect();
         assert!(found.starts_with(expected), "{log}\n{found}\n{expected}");
     }
+
     let mut reader = Xes::new(&b"<log>\n<trace>\xff</trace></log>"[..]);
     let error = Error::new(2, "the text is not utf-8");
     assert_eq!(reader.next_event(), Err(error));

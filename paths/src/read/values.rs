@@ -164,12 +164,14 @@ impl Scan {
         if self.ended {
             return true;
         }
+
         if self.quoted {
             self.quoted = self.escaped || byte != b'"';
             self.escaped = !self.escaped && byte == b'\\';
             self.ended = !self.quoted && self.depth == 0;
             return false;
         }
+
         match byte {
             b'"' => self.quoted = true,
             b'{' | b'[' => self.depth += 1,

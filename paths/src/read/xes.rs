@@ -73,6 +73,7 @@ impl<R: BufRead> Xes<R> {
                     return Err(Error::new(line, text));
                 }
             };
+
             let line = tag.line;
             match (depth, tag.name()) {
                 (0, "log") => self.begun = true,

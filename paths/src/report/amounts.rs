@@ -86,6 +86,7 @@ impl Measure {
         let Some(property) = scope.query.measured() else {
             return Ok(None);
         };
+
         let column = scope.log.variable(&property.key());
         let mut adds_own = vec![true; scope.log.names().len()];
         let mut carries = Vec::new();
@@ -107,6 +108,7 @@ impl Measure {
             }
             _ => {}
         }
+
         let millionths = |text: &str| number(text).map_or(f64::NAN, |n| (n * 1e6).round());
         let shared =
             scope.log.variable(SHARED_SIGNAL).zip(column).filter(|_| per_event).map(|columns| {
@@ -114,6 +116,7 @@ impl Measure {
                     Ok((columns.0, owners(summed, columns, counting)?))
                 })
             });
+
         Ok(Some(Measure {
             column,
             is_variable: matches!(property, Property::Variable(_)),
@@ -140,6 +143,7 @@ impl Measure {
         else {
             return;
         };
+
         scope.whole.each(|case| {
             let is_shown = |at: &usize| {
                 case.times[*at] >= self.since && visible[case.activities[*at] as usize]
@@ -147,6 +151,7 @@ impl Measure {
             let Some(first) = (0..case.times.len()).find(is_shown) else {
                 return;
             };
+
             let takes = |at: usize| {
                 let activity = case.activities[at] as usize;
                 counted[activity]
@@ -187,6 +192,7 @@ impl Measure {
         let is_spent = !self.spent.is_empty()
             && case.times[0] >= self.since
             && self.spent.contains(&identity(case));
+
         let mut carrying: Vec<u32> = Vec::new();
         let decides = self.column.filter(|_| self.is_variable && case.is_execution());
         if let Some(column) = decides {
@@ -194,8 +200,8 @@ impl Measure {
             carrying.extend(own.map(|at| case.activities[at]));
             carrying.sort_unstable();
         }
-        let events = case.activities.iter().enumerate();
-        events.filter_map(move |(event, activity)| {
+
+        case.activities.iter().enumerate().filter_map(move |(event, activity)| {
             let value = self.column.map(|column| case.value(event, column)).unwrap_or_default();
             if event == 0 && is_spent {
                 latest = Latest::Counted;
@@ -205,6 +211,7 @@ impl Measure {
             if !counted[*activity as usize] {
                 return None;
             }
+
             let adds_own = match decides {
                 Some(_) => carrying.binary_search(activity).is_ok(),
                 None => self.adds_own[*activity as usize],
@@ -217,6 +224,7 @@ impl Measure {
             {
                 latest = Latest::Counted;
             }
+
             let amount = match (adds_own, latest) {
                 (true, _) if value.own() == 0 => Amount::Missing,
                 (true, Latest::Counted) => Amount::Repeated,

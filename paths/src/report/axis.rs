@@ -233,6 +233,7 @@ impl<'a> Tally<'a> {
             Axis::Property(_) => log.values().collect(),
             _ => log.names().iter().map(|name| &**name).collect(),
         };
+
         let by_version = matches!(self.axis, Axis::Version);
         let rank = |code: &usize| {
             if by_version {
@@ -241,6 +242,7 @@ impl<'a> Tally<'a> {
                 (Reverse((self.scores.get(code), self.cases[*code].0 as usize)), texts[*code])
             }
         };
+
         let mut codes: Vec<usize> =
             (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0).collect();
         let others = codes.len().saturating_sub(most);
@@ -252,12 +254,14 @@ impl<'a> Tally<'a> {
         if by_version {
             codes.reverse();
         }
+
         let mut places = vec![codes.len() as u32; self.cases.len()];
         let mut keys = Vec::with_capacity(codes.len());
         for (place, code) in (0..).zip(codes) {
             places[code] = place;
             keys.push(if by_version { code.to_string() } else { texts[code].to_owned() });
         }
+
         let mut entries: Vec<AxisEntry> = keys.iter().cloned().map(key_entry).collect();
         if others > 0 {
             entries.push(remainder(others as u64, Selector::Not { not: keys }));

@@ -22,12 +22,14 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let listed = query.cases_top.unwrap_or(LISTED);
     let part = query.cases_part;
     let figure = Figure::new(scope)?;
+
     let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;
     log.each(|case| {
         if part.is_some_and(|(k, n)| fnv(case.whose.name) % n != k) {
             return;
         }
+
         number += 1;
         let place = (Reverse(case.times.last().copied().unwrap_or_default()), number);
         if newest.len() < listed || newest.last_key_value().is_some_and(|(last, _)| place < *last) {
@@ -41,6 +43,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
             newest.pop_last();
         }
     });
+
     Ok(Cases {
         total: log.cases() as u64,
         customers: customers(log),

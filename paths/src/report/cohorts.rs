@@ -109,6 +109,7 @@ impl<'a> Table<'a> {
         let asked = scope.query.cohorts.clone().unwrap_or_default();
         let follower = Follower::new(scope, &asked)?;
         let width = asked.periods + 1;
+
         let mut cohorts = BTreeMap::new();
         scope.each(|case| {
             let Some(start) = follower.start(case) else {
@@ -121,6 +122,7 @@ impl<'a> Table<'a> {
                 active_in: vec![0; width],
             });
             cohort.size += 1;
+
             let mut uncounted = 0;
             for age in follower.active(case, start).take_while(|age| *age < width) {
                 if age >= uncounted {
@@ -128,6 +130,7 @@ impl<'a> Table<'a> {
                     uncounted = age + 1;
                 }
             }
+
             if let Some(age) = follower.converted(case, start) {
                 cohort.converted += 1;
                 if let Some(converted) = cohort.converted_in.get_mut(age) {
@@ -135,6 +138,7 @@ impl<'a> Table<'a> {
                 }
             }
         });
+
         Ok(Table { scope, calendar: follower.calendar, unit: asked.period, width, cohorts })
     }
 
@@ -204,6 +208,7 @@ impl<'a> Table<'a> {
             converted: has_goals.then_some(cohort.converted),
             ..types::Cohort::default()
         };
+
         let (active_in, converted_in) = match self.unit {
             Unit::Day => (&mut row.active_in_day, &mut row.converted_in_day),
             Unit::Week => (&mut row.active_in_week, &mut row.converted_in_week),
@@ -214,6 +219,7 @@ impl<'a> Table<'a> {
         };
         *active_in = Some(cohort.active_in.clone());
         *converted_in = has_goals.then(|| cohort.converted_in.clone());
+
         if with_progress {
             let periods = first..=first + self.width as i64;
             let bounds = periods.map(|period| instant(self.calendar.start(period)));

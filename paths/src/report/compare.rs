@@ -50,8 +50,10 @@ impl Groups {
             let text = "`compare` needs conditions in `group`";
             return Err(ReportError::Filter(text));
         }
+
         let group = filter::conditions(scope, &asked.group)?;
         let with = filter::conditions(scope, &asked.with)?;
+
         let mut groups = Groups {
             cases: [0; 2],
             events: [0; 2],
@@ -64,6 +66,7 @@ impl Groups {
         let mut places = Places::new(log.names().len());
         let mut distinct = Distinct::new(log);
         let mut number = 0;
+
         log.each(|case| {
             number += 1;
             let first = group.iter().all(|condition| condition(case));
@@ -71,6 +74,7 @@ impl Groups {
                 [] => !first,
                 with => with.iter().all(|condition| condition(case)),
             };
+
             distinct.next_case();
             let new: Vec<bool> = case.activities.iter().map(|a| distinct.is_new(*a)).collect();
             for side in [0, 1] {
@@ -83,6 +87,7 @@ impl Groups {
                 groups.durations[side].push(case.duration());
                 let converted = goals.is_some_and(|g| g.first(case).is_some());
                 groups.converted[side] += u64::from(converted);
+
                 for (at, from) in case.activities.iter().enumerate() {
                     groups.having[*from as usize][side] += u64::from(new[at]);
                     let to = case.activities.get(at + 1).copied();
@@ -96,6 +101,7 @@ impl Groups {
                 }
             }
         });
+
         groups.pairs.sort_unstable_by_key(|pair| (pair.from, pair.to));
         let waits = groups.pairs.iter_mut().flat_map(|pair| &mut pair.waits);
         for times in waits.chain(&mut groups.durations) {
@@ -124,12 +130,12 @@ impl Groups {
 pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, ReportError> {
     let log = scope.log;
     let goals = scope.goals();
-    let goals = goals.as_ref();
-    let mut groups = Groups::new(scope, asked, goals)?;
+    let mut groups = Groups::new(scope, asked, goals.as_ref())?;
     let cases = groups.cases;
+
     let mut tests = Tests::default();
     let duration = tests.times(&groups.durations);
-    let goal = goals.and_then(|_| tests.shares(groups.converted, groups.rated));
+    let goal = goals.as_ref().and_then(|_| tests.shares(groups.converted, groups.rated));
     let having: Vec<_> = groups
         .having
         .iter()
@@ -138,6 +144,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
             part => tests.shares(*part, cases),
         })
         .collect();
+
     // Run one test per activity on the distribution of its successors, rather than one per pair.
     let mut following = vec![None; groups.having.len()];
     let mut left = vec![[0; 2]; groups.having.len()];
@@ -147,6 +154,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         left[from] = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
         following[from] = tests.add(groups.having[from], || chance::of_counts(&times));
     }
+
     let waiting: Vec<_> = groups.pairs.iter().map(|p| tests.times(&p.waits)).collect();
     let judged = tests.judged();
 
@@ -157,6 +165,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         p: judged.probability(test),
         differs: judged.share_differs(test, part, cases),
     };
+
     let activities = (0..)
         .zip(groups.having.iter().zip(having))
         .filter(|(_, (part, _))| **part != [0, 0])
@@ -164,6 +173,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
             activity: log.name(activity).to_owned(),
             having: compared(*part, cases, test),
         });
+
     let follows = groups.pairs.iter_mut().zip(waiting).map(|(pair, waiting)| {
         let from = pair.from as usize;
         let median = medians(&mut pair.waits);
@@ -180,6 +190,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         };
         ComparedStep { cases: pair.cases, step }
     });
+
     Ok(Comparison {
         cases,
         events: groups.events,
@@ -189,7 +200,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
             p: judged.probability(duration),
             differs: judged.time_differs(duration, &took),
         },
-        goal: goals.map(|_| compared(groups.converted, groups.rated, goal)),
+        goal: goals.is_some().then(|| compared(groups.converted, groups.rated, goal)),
         activities: activities.collect(),
         follows: follows.collect(),
     })

@@ -97,6 +97,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
     let mut bad_edges: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     let mut bad_starts: BTreeMap<Activity, u64> = BTreeMap::new();
     let mut bad_ends: BTreeMap<Activity, u64> = BTreeMap::new();
+
     for variant in &variants.all {
         checks += (variant.path.len() as u64 + 1) * variant.cases;
         let before = violations;
@@ -104,6 +105,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
             *count += variant.cases;
             violations += variant.cases;
         };
+
         if let Some(start) = variant.path.first()
             && !model.starts.contains(start)
         {
@@ -120,10 +122,12 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
                 bad(bad_edges.entry(pair).or_default());
             }
         }
+
         if violations == before {
             conforming += variant.cases;
         }
     }
+
     let mut bad_edges: Vec<_> = bad_edges.into_iter().collect();
     bad_edges.sort_by_key(|(_, n)| Reverse(*n));
     let bad_edges = bad_edges
@@ -133,6 +137,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> E
     let named = |all: BTreeMap<Activity, u64>| -> BTreeMap<String, u64> {
         all.into_iter().map(|(activity, n)| (log.name(activity).to_owned(), n)).collect()
     };
+
     EdgeCheck {
         checks,
         violations,
@@ -153,6 +158,7 @@ fn alignment(variants: &Variants, model: &Model) -> Alignment {
     let mut all_lengths = 0;
     let mut cases = 0;
     let mut fitness = 0.0;
+
     for variant in &variants.all {
         let cost = aligner.cost(&variant.path);
         let length = variant.path.len() as u64 + empty;
@@ -163,6 +169,7 @@ fn alignment(variants: &Variants, model: &Model) -> Alignment {
         fitness += (1.0 - cost as f64 / length as f64) * variant.cases as f64;
         costs.push(cost);
     }
+
     costs.truncate(COSTS);
     Alignment {
         empty_trace_cost: empty,

@@ -116,9 +116,11 @@ pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
         events: u64,
         loops: u64,
     }
+
     let mut found = vec![Again::default(); log.names().len()];
     let mut distinct = Distinct::new(log);
     let mut number = 0;
+
     log.each(|case| {
         number += 1;
         distinct.next_case();
@@ -133,6 +135,7 @@ pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
             again.loops += u64::from(case.activities[at - 1] == *activity);
         }
     });
+
     by_name(log, found, |again| {
         (again.events > 0).then_some(Rework {
             cases_repeating: again.cases,

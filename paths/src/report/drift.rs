@@ -56,9 +56,11 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     let since = until.saturating_sub(days(asked.days));
     let before = since.saturating_sub(days(asked.before));
     let periods = Periods { before, since, until };
+
     let mut steps = steps(log, periods);
     let stalls = stalls(log, periods, &steps);
     let totals: Two = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
+
     let mut too_few = Vec::new();
     let mut tests = Tests::default();
     let mut following = Vec::new();
@@ -71,12 +73,16 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
         }
         following.extend(of_one.iter().map(|_| (test, all)));
     }
+
     let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
     let stalling: Vec<_> =
         stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due)).collect();
     let judged = tests.judged();
-    let follows = steps.iter_mut().zip(following.into_iter().zip(waiting)).map(
-        |(step, ((test, all), waiting))| {
+
+    let follows: Vec<StepDifference> = steps
+        .iter_mut()
+        .zip(following.into_iter().zip(waiting))
+        .map(|(step, ((test, all), waiting))| {
             let median = medians(&mut step.waits);
             StepDifference {
                 from: log.name(step.from).to_owned(),
@@ -89,19 +95,23 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
                 wait_p: judged.probability(waiting),
                 wait_differs: judged.time_differs(waiting, &median),
             }
-        },
-    );
-    let follows: Vec<StepDifference> = follows.collect();
-    let stalls = stalls.iter().zip(stalling).map(|((activity, stall), test)| types::Stall {
-        activity: log.name(*activity).to_owned(),
-        usual_s: seconds(stall.usual.into()),
-        due: stall.due,
-        stalled: stall.stalled,
-        share: shares(stall.stalled, stall.due),
-        p: judged.probability(test),
-        differs: judged.share_differs(test, stall.stalled, stall.due),
-    });
-    let stalls: Vec<types::Stall> = stalls.collect();
+        })
+        .collect();
+
+    let stalls: Vec<types::Stall> = stalls
+        .iter()
+        .zip(stalling)
+        .map(|((activity, stall), test)| types::Stall {
+            activity: log.name(*activity).to_owned(),
+            usual_s: seconds(stall.usual.into()),
+            due: stall.due,
+            stalled: stall.stalled,
+            share: shares(stall.stalled, stall.due),
+            p: judged.probability(test),
+            differs: judged.share_differs(test, stall.stalled, stall.due),
+        })
+        .collect();
+
     let changed_steps = follows.iter().filter(|step| step.share_differs || step.wait_differs);
     let changed = changed_steps.count() + stalls.iter().filter(|stall| stall.differs).count();
     let time = |time: i64| instant(time).filter(|_| log.cases() > 0);
@@ -157,6 +167,7 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
             });
         }
     }
+
     log.each(|case| {
         for (at, activity) in case.activities.iter().enumerate() {
             let Some(stall) = &mut stalls[*activity as usize] else {
@@ -170,6 +181,7 @@ fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)>
             }
         }
     });
+
     (0..).zip(stalls).filter_map(|(activity, stall)| Some((activity, stall?))).collect()
 }
 
@@ -182,6 +194,7 @@ fn steps(log: &Log, periods: Periods) -> Vec<Step> {
             let Some(side) = periods.side(times[1]) else {
                 continue;
             };
+
             let place = places.at(two[0], two[1]);
             if *place == Places::NONE {
                 *place = steps.len() as u32;
@@ -192,11 +205,13 @@ fn steps(log: &Log, periods: Periods) -> Vec<Step> {
                     waits: [Vec::new(), Vec::new()],
                 });
             }
+
             let step = &mut steps[*place as usize];
             step.times[side] += 1;
             step.waits[side].push(times[1] - times[0]);
         }
     });
+
     steps.sort_unstable_by_key(|step| (step.from, step.to));
     for waits in steps.iter_mut().flat_map(|step| &mut step.waits) {
         waits.sort_unstable();

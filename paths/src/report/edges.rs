@@ -142,6 +142,7 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
         sum: i128,
         median_twice: i128,
     }
+
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut rest = &mut durations[..];
@@ -154,6 +155,7 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
             Ranked { pair: *pair, sum: sum(durations), median_twice: median_twice(durations) }
         })
         .collect();
+
     let row = |wait: &Ranked, value: i128| {
         let Pair { from, to, events, .. } = wait.pair;
         Wait(log.name(from).to_owned(), log.name(to).to_owned(), events as u64, seconds(value))
@@ -161,9 +163,11 @@ pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
     // The sort is stable, so equal waits stay in the order of their names.
     waits.sort_by_key(|wait| Reverse(wait.sum));
     let by_total_wait = waits.iter().take(MOST).map(|w| row(w, w.sum)).collect();
+
     let least = log.cases().div_ceil(100).max(10);
     waits.retain(|wait| wait.pair.events >= least);
     waits.sort_by_key(|wait| (Reverse(wait.median_twice), wait.pair.from, wait.pair.to));
     let by_median_wait = waits.iter().take(MOST).map(|w| row(w, w.median_twice / 2)).collect();
+
     Bottlenecks { by_total_wait, by_median_wait, min_n_for_median_rank: least as u64 }
 }

@@ -27,7 +27,9 @@ impl Flows {
     fn add(&mut self, path: impl Iterator<Item = Activity>) {
         let mut path = path.chain([self.end]).take(self.steps + 1).peekable();
         let mut step = 0;
-        while let (Some(from), Some(to)) = (path.next(), path.peek()) {
+        while let Some(from) = path.next()
+            && let Some(to) = path.peek()
+        {
             step += 1;
             *self.links.entry((step, from, *to)).or_default() += 1;
         }
@@ -120,6 +122,7 @@ pub(crate) fn takes(log: &Log, flow: &Flow) -> Condition {
     let start = log.start();
     let end = log.end();
     let report = flow.report;
+
     Box::new(move |case| {
         let mut path: Vec<Activity> = Vec::with_capacity(case.activities.len() + 1);
         let anchored = || case.activities.iter().position(|a| Some(*a) == anchor);
@@ -138,6 +141,7 @@ pub(crate) fn takes(log: &Log, flow: &Flow) -> Condition {
                 None => return false,
             },
         }
+
         path.push(match report {
             FlowReport::PathsTo => start,
             _ => end,

@@ -133,11 +133,13 @@ fn in_mode(
     let mut overall = Vec::new();
     // For each step, the times since the previous step and since the first.
     let mut waits = vec![[Vec::new(), Vec::new()]; asked.steps.len()];
+
     scope.each(|case| {
         let places = walker.walk(case, |_| true);
         let Some(&first) = places.first() else {
             return;
         };
+
         for (two, [from_prev, from_first]) in places.windows(2).zip(&mut waits[1..]) {
             from_prev.push(case.times[two[1]] - case.times[two[0]]);
             from_first.push(case.times[two[1]] - case.times[first]);
@@ -146,11 +148,13 @@ fn in_mode(
         if asked.histogram.is_some() && places.len() == asked.steps.len() {
             durations.push(case.times[places[step]] - case.times[first]);
         }
+
         let group = grouping.map(|axis| axis.code_of_steps(case, places, asked.split_at));
         let is_in_progress = with_progress && walker.is_in_progress(case);
         total.add(step, is_in_progress);
         overall.extend(group.map(|code| (code, step, is_in_progress)));
     });
+
     let mut found = types::Funnel {
         mode,
         window_s: walker.window().map(|window| seconds(window.into())),
@@ -163,12 +167,16 @@ fn in_mode(
             None => None,
         },
     };
+
     let mut splitter = Splitter { scope, walker, split_at: asked.split_at, empty, overall };
     let over = over.map(|axis| splitter.side(axis, None));
     let by = by.map(|axis| splitter.side(axis, over.as_ref()));
     found.periods = over.as_ref().map(|over| describe(over, &splitter.count(&[over])));
     found.groups = by.as_ref().map(|by| describe(by, &splitter.count(&[by])));
-    if let (Some(by), Some(over), Some(groups)) = (&by, &over, &mut found.groups) {
+    if let Some(by) = &by
+        && let Some(over) = &over
+        && let Some(groups) = &mut found.groups
+    {
         let counts = splitter.count(&[by, over]);
         for (group, counts) in groups.iter_mut().zip(counts.chunks(over.1.entries.len().max(1))) {
             group.periods = Some(describe(over, counts));

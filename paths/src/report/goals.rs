@@ -17,11 +17,13 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
         in_progress: u64,
         dropped: u64,
     }
+
     let log = scope.log;
     let goals = scope.goals();
     let exits = scope.known_exits();
     let goals = goals.as_ref();
     let has_dropped = scope.drop_offs();
+
     let mut found = vec![Found::default(); log.names().len()];
     let mut distinct = Distinct::new(log);
     log.each(|case| {
@@ -39,6 +41,7 @@ pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
             last.dropped += u64::from(has_dropped(case));
         }
     });
+
     by_name(log, found, |found| {
         Some(Dropoff {
             cases: found.cases,

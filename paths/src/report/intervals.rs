@@ -11,12 +11,14 @@ pub(super) fn report(log: &Log) -> Intervals {
     // A wait is negative if an activity starts before the previous one ends.
     let mut waits: BTreeMap<(Activity, Activity), Vec<i64>> = BTreeMap::new();
     let mut order: Vec<usize> = Vec::new();
+
     log.each(|case| {
         order.clear();
         order.extend(0..case.activities.len());
         // The sort is stable, so events with equal start times stay ordered by completion, and then
         // by arrival.
         order.sort_by_key(|at| case.starts[*at]);
+
         for at in &order {
             service[case.activities[*at] as usize].push(case.times[*at] - case.starts[*at]);
         }
@@ -26,6 +28,7 @@ pub(super) fn report(log: &Log) -> Intervals {
             waits.entry(pair).or_default().push(wait);
         }
     });
+
     let mut dfg_wait = BTreeMap::new();
     let mut overlapping = BTreeMap::new();
     let mut unclipped = BTreeMap::new();
@@ -42,6 +45,7 @@ pub(super) fn report(log: &Log) -> Intervals {
         }
         dfg_wait.insert(name, statistics(&mut waits));
     }
+
     Intervals {
         service: by_name(log, service, |mut all| (!all.is_empty()).then(|| statistics(&mut all))),
         dfg_wait,

@@ -56,10 +56,12 @@ impl Narrowing {
             .filter_map(|filter| filter.cell.as_ref())
             .map(|cell| query.cell_counting(cell));
         let countings: Vec<Counting<'_>> = own.into_iter().chain(cells).collect();
+
         let mut filters = query.filter.iter().flat_map(Filter::parts);
         // Attribution uses `during` to select conversions, whose touches may be older.
         let looks_outside =
             report == "attribution" || filters.any(|filter| filter.credited.is_some());
+
         Narrowing {
             cuts: query.during.is_bounded() && !looks_outside,
             defers_properties: countings.iter().any(|one| one.counts == Counts::Events),
@@ -99,6 +101,7 @@ impl Part {
         filter::check_size(&query.filter)?;
         let shown = shown(whole, how.cuts, how.repeats == Repeats::Tested);
         let scope = whole.on(shown.as_ref());
+
         let filters = query.filter.iter().map(|filter| {
             if how.defers_properties { filter.without_event_tests() } else { filter.clone() }
         });
@@ -109,16 +112,19 @@ impl Part {
                 Repeats::Counted => one.tests_shape() && !one.tests_events(),
                 Repeats::Tested => one.tests_events(),
             });
+
         let where_is_elsewhere = how.applies_where && how.repeats == Repeats::Tested;
         let mut conditions = conditions(scope, &here, how.applies_where && !where_is_elsewhere)?;
         if !elsewhere.is_empty() || where_is_elsewhere {
             conditions.push(in_other_view(whole, how, &elsewhere, where_is_elsewhere)?);
         }
+
         let mut selected = Vec::new();
         if !conditions.is_empty() {
             selected.reserve_exact(scope.log.cases());
             scope.each(|case| selected.push(conditions.iter().all(|holds| holds(case))));
         }
+
         Ok(Part {
             shown,
             selected: selected.contains(&false).then_some(selected),
@@ -203,8 +209,8 @@ impl<'a> Parts<'a> {
     /// The events and cases that a report covers.
     pub fn scope(&self, report: &str) -> Result<Scope<'_>, ReportError> {
         let how = Narrowing::new(self.whole.query, report);
-        let part = self.parts[how.index()].get_or_init(|| Part::new(self.whole, how));
-        let part = part.as_ref().map_err(Clone::clone)?;
+        let cached = self.parts[how.index()].get_or_init(|| Part::new(self.whole, how));
+        let part = cached.as_ref().map_err(Clone::clone)?;
         let scope = self.whole.on(part.shown.as_ref());
         Ok(match &part.selected {
             None => scope,

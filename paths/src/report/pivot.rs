@@ -133,6 +133,7 @@ impl Grid {
             has_ends: exits.is_some(),
             audit: Audit::default(),
         };
+
         let per_event = varies || timings || counter.is_selective();
         let mut number = 0;
         let mut customers = Customers::default();
@@ -141,6 +142,7 @@ impl Grid {
             if events.peek().is_none() {
                 return;
             }
+
             number += 1;
             let facts = Facts {
                 number,
@@ -152,6 +154,7 @@ impl Grid {
                 amount: counter.path_amount(case).and_then(Amount::number),
                 duration: timings.then(|| counter.duration(case)),
             };
+
             if per_event {
                 let mut waited = 0;
                 for counted in events {
@@ -167,6 +170,7 @@ impl Grid {
             } else {
                 grid.update(place(case, 0), |cell| cell.add(&facts, case.times.len(), true));
             }
+
             counter.each_amount(case, |counted, amount| {
                 if let Some(amount) = amount.number() {
                     grid.update(place(case, counted.located_by), |cell| {
@@ -187,6 +191,7 @@ impl Grid {
         if cell.times == 0 {
             return None;
         }
+
         let cases = u64::from(cell.cases.count);
         let converted = u64::from(cell.converted);
         let merged = u64::from(cell.merged);
@@ -204,6 +209,7 @@ impl Grid {
             wait: None,
             duration: None,
         };
+
         if self.timings {
             let covered = |at: usize, total: usize| if at == total { 0..=total } else { at..=at };
             let mut waits = Vec::with_capacity(cell.times as usize);
@@ -233,6 +239,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
     let row_axis = axis(&asked.rows);
     let column_axis = asked.columns.as_ref().map(axis);
     let counter = Counter::new(scope, counting)?;
+
     let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, asked.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
     let columns = column_axis
@@ -242,6 +249,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
         .unwrap_or_default();
     let height = rows.entries.len();
     let width = columns.entries.len();
+
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
     let timings = asked.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
@@ -249,6 +257,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
         (rows.place(row_axis.code(case, at)), column.unwrap_or(width))
     };
     let mut grid = Grid::count(scope, &counter, (height, width), timings, varies, place);
+
     Ok(types::Pivot {
         rows: rows.entries,
         columns: columns.entries,
@@ -273,6 +282,7 @@ fn layout(
         number += 1;
         tally.add_events(case, counter.events(case).map(|counted| counted.located_by), number);
     });
+
     // A rank with its own measure takes the slower path, which validates that measure.
     let is_by_events = |rank: &Rank| rank.metric == Metric::Times && rank.measure.is_none();
     if axis.is_per_event() && rank.is_some_and(is_by_events) {
@@ -281,6 +291,7 @@ fn layout(
         let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
         let query = Query { measure, ..scope.query.clone() };
         let counter = Counter::new(scope.asking(&query), scope.query.pivot_counting())?;
+
         let timings = matches!(rank.metric, Metric::Wait | Metric::Duration);
         let place = |case: &Case<'_>, at: usize| {
             let code = axis.code(case, at) as usize;

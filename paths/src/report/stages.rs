@@ -14,11 +14,13 @@ const LARGEST: usize = 1 << 20;
 
 pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
     let (names, stage_of) = stages(log, rules)?;
+
     // For each stage, the duration of every visit, and each case's total time there.
     let mut visits: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
     let mut totals: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
     let mut transitions: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     let mut total: Vec<Option<i64>> = vec![None; names.len()];
+
     log.each(|case| {
         let stage = |at: usize| stage_of[case.activities[at] as usize];
         let mut begin = 0;
@@ -33,10 +35,12 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
             *transitions.entry((names[now], to)).or_default() += 1;
             begin = next.unwrap_or(last + 1);
         }
+
         for (all, total) in totals.iter_mut().zip(&mut total) {
             all.extend(total.take());
         }
     });
+
     let named = |all: Vec<Vec<i64>>| -> BTreeMap<String, Timings> {
         names
             .iter()

@@ -10,6 +10,7 @@ use crate::log::{Case, Log};
 pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let counter = Counter::new(scope, scope.query.totals_counting())?;
     let goals = scope.goals();
+
     let mut durations = Vec::new();
     let mut customers = Customers::default();
     let mut events = 0_u64;
@@ -18,11 +19,13 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let mut sum = Sum::default();
     let mut merged = 0;
     let mut range: Option<(i128, i128)> = None;
+
     scope.each(|case| {
         let counted = counter.events(case).count() as u64;
         if counted == 0 {
             return;
         }
+
         events += counted;
         customers.number(case);
         durations.push(counter.duration(case));
@@ -30,6 +33,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
         if let Some(goals) = &goals {
             converted += u64::from(goals.first(case).is_some());
         }
+
         let mut add = |amount: Amount| {
             not_numeric += u64::from(amount == Amount::Text);
             if let Some(amount) = amount.number() {
@@ -43,6 +47,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
             None => counter.each_amount(case, |_, amount| add(amount)),
         }
     });
+
     let cases = durations.len() as u64;
     Ok(Totals {
         cases,

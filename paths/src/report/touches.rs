@@ -170,6 +170,7 @@ pub(super) fn report(
     let mut sequences: HashMap<Vec<u32>, Outcomes> = HashMap::new();
     let names = channels.names(scope.log);
     let name = |channel: &u32| names[*channel as usize];
+
     let mut cases: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     scope.each(|case| {
         let mut counted: BTreeSet<(&str, &str)> = BTreeSet::new();
@@ -182,18 +183,22 @@ pub(super) fn report(
             for key in [("total", "all"), first, last] {
                 *cases.entry(key).or_default() += u64::from(counted.insert(key));
             }
+
             let outcomes = sequences.entry(touches).or_default();
             outcomes.conversions += 1;
             outcomes.value += amount.number().unwrap_or_default();
         }
+
         if let Some(touches) = channels.fruitless(case) {
             sequences.entry(touches).or_default().nulls += 1;
         }
     });
+
     let untouched = sequences.remove(&Vec::new()).unwrap_or_default();
     // Sorted, so that rounding does not depend on the order of the cases.
     let mut sequences: Vec<_> = sequences.into_iter().collect();
     sequences.sort_unstable_by(|a, b| a.0.iter().map(name).cmp(b.0.iter().map(name)));
+
     let mut touches = Touches::new(channels.measure.is_some());
     let mut paths = 0;
     for (sequence, found) in sequences {
@@ -208,6 +213,7 @@ pub(super) fn report(
             ReportError::Invalid(format!("attribution: {why}, or list some in `channels`"))
         })?;
     }
+
     let mut found = touches.attribute();
     found.paths = paths;
     if scope.query.attribution.iter().any(|asked| asked.count_cases) {

@@ -39,6 +39,7 @@ impl Variants {
             cases[place as usize] += 1;
             of_case.push(place);
         });
+
         let mut all: Vec<(Variant, u32)> = places
             .into_iter()
             .map(|(path, place)| {
@@ -49,6 +50,7 @@ impl Variants {
         all.sort_unstable_by(|(a, _), (b, _)| {
             b.cases.cmp(&a.cases).then_with(|| a.path.cmp(&b.path))
         });
+
         let mut sorted = vec![0; all.len()];
         for (new, (_, old)) in (0..).zip(&all) {
             sorted[*old as usize] = new;
@@ -56,6 +58,7 @@ impl Variants {
         for place in &mut of_case {
             *place = sorted[*place as usize];
         }
+
         Variants { all: all.into_iter().map(|(variant, _)| variant).collect(), of_case }
     }
 
@@ -95,6 +98,7 @@ impl Variants {
 pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
     let variants = Variants::new(log);
     let listed = listed.unwrap_or(LISTED).min(variants.len());
+
     let mut durations = vec![Vec::new(); listed];
     let mut number = 0;
     log.each(|case| {
@@ -103,6 +107,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
         }
         number += 1;
     });
+
     let mut covered = 0;
     let top = variants.all.iter().zip(durations).map(|(variant, mut durations)| {
         covered += variant.cases;
@@ -116,6 +121,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
             median: times.median.unwrap_or_default(),
         }
     });
+
     types::Variants {
         total: variants.len() as u64,
         singletons: variants.all.iter().filter(|v| v.cases == 1).count() as u64,

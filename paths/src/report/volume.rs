@@ -10,12 +10,14 @@ use std::ops::Range;
 
 pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, ReportError> {
     let periods = periods(scope, asked)?;
+
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
     let mut bounds: Vec<i64> =
         periods.iter().flat_map(|(_, range)| [range.start, range.end]).collect();
     bounds.sort_unstable();
     bounds.dedup();
     let slot = |time: i64| bounds.partition_point(|bound| *bound <= time);
+
     let mut counts = vec![[0_u64; 3]; bounds.len() + 1];
     let goals = scope.goals();
     let exits = scope.exits();
@@ -30,6 +32,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, 
             counts[slot(case.times[at])][2] += 1;
         }
     });
+
     let rows = periods.into_iter().map(|(key, range)| {
         let slots = slot(range.start)..slot(range.end);
         let sum = |kind: usize| slots.clone().map(|slot| counts[slot][kind]).sum::<u64>();

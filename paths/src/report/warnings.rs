@@ -61,6 +61,7 @@ pub(super) fn report(
         // Validate the filter here, since no other report was requested that would do so.
         parts.scope("totals")?;
     }
+
     let mut found = warnings(whole, query);
     let is_wanted = |name: &str| is_alone || names.contains(&name);
     let has_attribution = names.contains(&"attribution");
@@ -69,6 +70,7 @@ pub(super) fn report(
             found.push(warning);
         }
     }
+
     if let Some(asked) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
         let count = funnel::grouped_late(parts.scope("funnel")?, asked)?;
         if count > 0 {
@@ -80,6 +82,7 @@ pub(super) fn report(
             found.push(Warning::new("late_groups", message));
         }
     }
+
     // Skip the following warnings for `all`, whose `incomplete` report gives the same information.
     let is_named = |name: &str| !all && names.contains(&name);
     let timed = query.funnel.as_ref().filter(|asked| asked.has_window());
@@ -95,6 +98,7 @@ pub(super) fn report(
             found.push(Warning::new("in_progress", message));
         }
     }
+
     if is_named("cohorts") && !cohorts::shows_progress(parts.whole()) {
         let incomplete = cohorts::Table::new(parts.scope("cohorts")?)?.incomplete();
         if let Some(first) = incomplete.keys().next() {
@@ -105,6 +109,7 @@ pub(super) fn report(
             found.push(Warning::new("incomplete_periods", message));
         }
     }
+
     Ok(found.into_iter().map(WarningRow::from).collect())
 }
 
@@ -132,12 +137,14 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
     // The user did not write a journey's goals, so they cannot be misspelt.
     let goals = || query.goals.iter().filter(|_| !query.goals_of_journey);
     let others = goals().chain(anchors).chain(steps).chain(groups.flat_map(Filter::names));
+
     // Each name, and whether the filter depends on it.
     let mut names: BTreeMap<&String, bool> = others.map(|name| (name, false)).collect();
     names.extend(query.filter.iter().flat_map(Filter::names).map(|name| (name, true)));
     if query.filter.iter().flat_map(Filter::parts).any(Filter::uses_goals) {
         names.extend(goals().map(|name| (name, true)));
     }
+
     let visible = filter::visible(log, query);
     let literal: Vec<&String> = query
         .filter
@@ -163,6 +170,7 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
         };
         Some(warning.about(name, in_filter))
     });
+
     let channels = query.attribution.iter().flat_map(|asked| &asked.channels);
     let counted = query.pivot.iter().flat_map(|asked| &asked.activities);
     let unmatched = query
@@ -175,6 +183,7 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
             let message = format!("the log has no activity that matches {pattern:?}");
             Warning::new("unknown_activity", message).about(pattern, in_filter)
         });
+
     named.chain(unmatched).take(MAX_UNKNOWN).collect()
 }
 

@@ -29,6 +29,7 @@ impl<W: Write> Csv<W> {
             values[*at] = values[*at].or(Some(value));
             io::Result::Ok(())
         };
+
         if let Some(case) = &event.case {
             put(key::CASE, &case.name)?;
             for attribute in &case.attributes {
@@ -38,6 +39,7 @@ impl<W: Write> Csv<W> {
         for attribute in &event.attributes {
             put(&attribute.key, &attribute.value)?;
         }
+
         let cells = values.into_iter().map(|value| {
             let Some(value) = value else {
                 return Cow::Borrowed("");

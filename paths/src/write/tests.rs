@@ -130,8 +130,8 @@ fn values_that_are_not_what_their_kind_says_are_texts() {
         (Kind::Text, "a\u{1}b", "<string key=\"k\" value=\"a\u{fffd}b\"/>"),
     ];
     for (kind, text, expected) in odd {
-        let event = Event::new(Arc::new(Case::new("1")), "A", "2026-01-01T00:00:00Z");
-        let event = event.with(Attribute::new("k", kind, text));
+        let event = Event::new(Arc::new(Case::new("1")), "A", "2026-01-01T00:00:00Z")
+            .with(Attribute::new("k", kind, text));
         let log = written(&[event], Outline::new(Format::Xes));
         assert!(log.contains(expected), "{log}\n{expected}");
     }

@@ -43,6 +43,7 @@ impl Sample {
         if cell.is_null() {
             return assert!(!self.paths.iter().any(is_in), "{at:?}");
         }
+
         self.check(&cell["cases"], filter("cases"), is_in);
         self.check(&cell["ended"], filter("ended"), |path| {
             events(path).contains(&(path.events.len() - 1))
@@ -50,6 +51,7 @@ impl Sample {
         self.check(&cell["converted"], filter("converted"), |path| {
             is_in(path) && path.goal().is_some()
         });
+
         // No event carries an amount itself, so in a sum per event, the path's first counted event
         // takes it.
         let adds_amount = |path: &Path| {
@@ -59,10 +61,12 @@ impl Sample {
             is_in(path) && path.amount().is_some() && (is_first || !self.sums_events())
         };
         self.check(&cell["value"]["n"], filter("value"), adds_amount);
+
         let counted = || self.paths.iter().filter(|path| is_in(path));
         assert_eq!(cell["times"], counted().map(|path| events(path).len()).sum::<usize>());
         let amounts = counted().filter(|path| adds_amount(path)).filter_map(Path::amount);
         assert_near(&cell["value"]["sum"], amounts.sum());
+
         let waits = |path: &Path| -> Vec<i64> {
             let wait = |at: usize| Some(path.events.get(at + 1)?.1 - path.events[at].1);
             events(path).into_iter().filter_map(wait).collect()
@@ -117,9 +121,11 @@ fn check_funnel(
         steps.iter().map(|step| step.iter().map(|a| NAMES[*a]).collect()).collect();
     let asked = json!({ "steps": names, "window_s": window, "step_windows_s": limits });
     let mut funnel = asked.clone();
-    (funnel["mode"], funnel["by"], funnel["over"]) =
-        (json!("window"), json!("vars.plan"), json!("month"));
+    funnel["mode"] = json!("window");
+    funnel["by"] = json!("vars.plan");
+    funnel["over"] = json!("month");
     let sample = Sample::new(paths, zone, json!({ "funnel": funnel }));
+
     let fits = |events: &[(usize, i64)], places: &[usize]| {
         let mut waits =
             places.windows(2).map(|two| events[two[1]].1 - events[two[0]].1).zip(limits);
@@ -135,9 +141,11 @@ fn check_funnel(
     };
     let filter = |key: &str, step: usize, at: Value| {
         let mut funnel = asked.clone();
-        (funnel[key], funnel["at"]) = (json!(step), at);
+        funnel[key] = json!(step);
+        funnel["at"] = at;
         json!({ "funnel": funnel })
     };
+
     let found = &sample.report("funnel", Value::Null)[0];
     for (at, row) in list(&found["steps"]).iter().enumerate() {
         let step = at + 1;
@@ -145,14 +153,15 @@ fn check_funnel(
         sample.check(&row["reached"], filter("reached", step, json!([])), |path| {
             depth(&path.events) >= step
         });
-        if let (Some(dropped), Some(waiting)) =
-            (row["dropped"].as_u64(), row["in_progress"].as_u64())
+        if let Some(dropped) = row["dropped"].as_u64()
+            && let Some(waiting) = row["in_progress"].as_u64()
         {
             let lost = json!(dropped - waiting);
             sample.check(&lost, filter("lost", step, json!([])), |path| {
                 stopped(path) && !in_progress(path)
             });
         }
+
         for group in list(&found["groups"]) {
             let filter_of = |key: &str| filter(key, step, json!([["vars.plan", group["key"]]]));
             let is_in = |path: &Path| group["key"] == path.plan;
@@ -180,12 +189,14 @@ fn check_cohorts(paths: Vec<Path>, zone: &str, unit: &str) {
     let found = sample.report("cohorts", Value::Null);
     let sizes = list(&found).iter().filter_map(|row| row["size"].as_u64());
     assert_eq!(sizes.sum::<u64>(), sample.paths.len() as u64);
+
     for row in list(&found) {
         let span = |at: usize| json!({ "from": row["bounds"][at], "to": row["bounds"][at + 1] });
         let is_in = |path: &Path| row["cohort"] == sample.period(unit, path.events[0].1);
         sample.check(&row["size"], json!({ "begun": span(0) }), is_in);
         let converted = json!({ "begun": span(0), "converted": true });
         sample.check(&row["converted"], converted, |path| is_in(path) && path.goal().is_some());
+
         let member = sample.paths.iter().find(|path| is_in(path)).expect("a member");
         let now = sample.period(unit, sample.now());
         for age in 0..=3 {
@@ -196,11 +207,13 @@ fn check_cohorts(paths: Vec<Path>, zone: &str, unit: &str) {
             let active = json!({ "begun": span(0), "touching": span(age) });
             let found = &row[format!("active_in_{unit}")][age];
             sample.check(found, active, |path| is_in(path) && path.events.iter().any(is_then));
+
             let converted = json!({ "begun": span(0), "converted_at": span(age) });
             let found = &row[format!("converted_in_{unit}")][age];
             sample.check(found, converted, |path| {
                 is_in(path) && path.goal().is_some_and(|at| is_then(&path.events[at]))
             });
+
             assert_eq!(Some(age as u64) < row["complete"].as_u64(), key < now);
             assert_eq!(Some(age as u64) < row["started"].as_u64(), key <= now);
         }
@@ -211,6 +224,7 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
     let channels = ["ask", "call", "é"];
     let asked = json!({ "channels": ["ask", "ca*", "é"], "window_s": window });
     let sample = Sample::new(paths, "UTC", json!({ "attribution": asked }));
+
     // The touches of each conversion.
     let touches = |path: &Path| -> Vec<Vec<&str>> {
         let parts = path.events.split_inclusive(|event| event.0 == GOAL);
@@ -225,14 +239,17 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
     };
     let filter = |channel: Option<&str>, model: &str| {
         let mut credited = asked.clone();
-        (credited["channel"], credited["model"]) = (json!(channel), json!(model));
+        credited["channel"] = json!(channel);
+        credited["model"] = json!(model);
         json!({ "credited": credited })
     };
+
     let found = sample.report("attribution", Value::Null);
     let untouched = |path: &Path| touches(path).iter().filter(|all| all.is_empty()).count();
     assert_eq!(found["unattributed"], sample.paths.iter().map(untouched).sum::<usize>());
     let count = sample.paths.iter().filter(|path| untouched(path) > 0).count();
     sample.check(&json!(count), filter(None, "linear"), |path| untouched(path) > 0);
+
     for channel in channels {
         for model in ["first_touch", "last_touch", "linear"] {
             let share = |all: &Vec<&str>| {
@@ -247,6 +264,7 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
             let credit = |path: &Path| touches(path).iter().map(share).sum::<f64>();
             // A path has one amount, which its first conversion takes.
             let first = |path: &Path| touches(path).first().map_or(0.0, share);
+
             let paths = || sample.paths.iter();
             assert_near(&found["models"][model][channel], paths().map(credit).sum());
             let value = paths().map(|path| first(path) * path.amount().unwrap_or_default());
@@ -255,6 +273,7 @@ fn check_attribution(paths: Vec<Path>, window: i64) {
             sample.check(&json!(count), filter(Some(channel), model), |path| credit(path) > 0.0);
         }
     }
+
     for shares in found["value"]["models"].as_object().expect("models").values() {
         let shares = shares.as_object().expect("channels").values();
         assert_near(&found["value"]["total"], shares.filter_map(Value::as_f64).sum());

@@ -19,9 +19,11 @@ fn shop(mut seed: u64) -> Log {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % limit
     };
+
     let mut log = LogBuilder::default();
     log.variables(["event.amount", "amount", "event.source", "source"].map(str::to_owned));
     log.constants(["customer.id", "customer.country"].map(str::to_owned));
+
     let mut rows = CaseRows::default();
     for customer in 0..CUSTOMERS {
         rows.start(4);
@@ -32,6 +34,7 @@ fn shop(mut seed: u64) -> Log {
             let source = ["", "ads", "mail"][below(3)];
             let amount = log.value(if name == "paid" { amount } else { "" });
             let source = log.value(if name == "shipped" { "" } else { source });
+
             rows.end_signal();
             for (column, value) in [amount, amount, source, source].into_iter().enumerate() {
                 rows.set(column, value);
@@ -43,6 +46,7 @@ fn shop(mut seed: u64) -> Log {
                 start: time,
             });
         }
+
         let name = &customer.to_string();
         let whose = CaseId {
             identifier: "id",
@@ -78,6 +82,7 @@ fn pivot(config: &Value, found: &Value) -> Figures {
             .chain([None])
             .collect()
     };
+
     let mut figures = Figures::new();
     let lines = list(&found["table"]).iter().chain([&found["all"]]);
     for (row, line) in places("rows").iter().zip(lines) {
@@ -221,6 +226,7 @@ impl Source {
                 counted.extend((cases > 0).then(|| (customer.to_string(), cases)));
             }
         }
+
         let mut total = 0;
         for (filter, cases) in figures(config, &self.report(name, config, &json!({}))) {
             let found = self.report("cases", config, &filter);
@@ -229,6 +235,7 @@ impl Source {
                 let customer = case["case"].as_str().expect("a name").to_owned();
                 *selected.entry(customer).or_insert(0) += 1;
             }
+
             let counted = expected.remove(&filter.to_string()).unwrap_or_default();
             if name == "attribution" {
                 // These figures count conversions, of which a case can have several.

@@ -186,9 +186,11 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         log.set("ann", event.time, 0, amount);
     }
     let log = log.build();
+
     let view = |text: &str| Definition::read(text).expect("a definition").view(&log);
     let orders = view("paths: orders\ntouchpoints: paid\nrepeats: keep");
     let visits = view("paths: visits\ntouchpoints: [seen, paid]\nends: { at: paid }");
+
     let pivot = json!({ "rows": "month", "activities": "paid" });
     for (log, hide) in
         [(&log, json!([])), (&log, json!("seen")), (&orders, json!([])), (&visits, json!([]))]
@@ -203,6 +205,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         );
         assert_eq!(found["warnings"], json!([]));
     }
+
     let found = make(
         "attribution",
         &log,
@@ -211,6 +214,7 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
     // The third order follows the second without a touch in between.
     assert_eq!(found["value"]["total"], 30.0, "{found}");
     assert_eq!(found["value"]["unattributed"], 20.0, "{found}");
+
     let filter = json!({ "converted_with_value": true });
     let found =
         make("cases", &log, json!({ "goals": "paid", "measure": "amount", "filter": filter }));

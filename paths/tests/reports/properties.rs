@@ -86,6 +86,7 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
         bob visit 01-01
         bob paid 01-03 source=app
         cat visit 01-01 source=mail");
+
     for (split_at, expected) in [
         (Value::Null, json!({ "ads": [1, 1], "app": [1, 1], "mail": [1, 0] })),
         (json!("last"), json!({ "app": [2, 2], "mail": [1, 0] })),
@@ -101,6 +102,7 @@ fn a_funnel_is_split_by_a_value_at_its_steps() {
             assert_eq!(groups.collect::<Value>(), expected, "{by} at {split_at}");
         }
     }
+
     // The query's `where` applies to the first step only.
     let config =
         json!({ "funnel": { "steps": ["visit", "paid"] }, "where": { "event.source": "ads" } });
@@ -154,15 +156,18 @@ fn average_retention_pools_only_the_periods_that_are_over() {
         cat paid 02-10 amount=10
         cat paid 03-01 amount=10
         dan visit 01-01");
+
     let again = json!({ "is": "paid", "where": { "event.amount": { "min": 1 } } });
     let cohorts = json!({ "start": "paid", "return": again, "periods": 4 });
     let config = json!({ "cohorts": cohorts, "as_of": "2026-03-05" });
     let found = make("retention", &log, config.clone());
     assert_eq!(found["cohorts"][0]["active_in_month"], json!([1, 1, 1, 0, 0]));
     assert_eq!(found["cohorts"][1]["active_in_month"], json!([0, 1, 0, 0, 0]));
+
     let average = list(&found["average"]);
     let counts = average.iter().map(|one| json!([one["active"], one["size"], one["complete"]]));
     assert_eq!(counts.collect::<Value>(), json!([[1, 3, true], [1, 2, true], [1, 2, false]]));
+
     for (age, period) in average.iter().enumerate() {
         let mut config = config.clone();
         config["filter"] = json!({ "cohort": cohorts });

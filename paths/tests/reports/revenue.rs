@@ -119,6 +119,7 @@ fn reports_warn_when_only_some_of_their_events_have_a_property() {
         ann paid 01-02 amount=20 currency=EUR
         ann refunded 01-03 amount=-20
         ann paid 01-04");
+
     let steps = ["visit", "paid"];
     let net = json!({ "rows": "year", "activities": ["paid", "refunded"] });
     for (report, config, expected) in [

@@ -128,7 +128,9 @@ impl Objects {
     pub(super) fn type_of(&self, event: &str, attribute: &mut Attribute) {
         let Attribute { key, value } = attribute;
         let declared = self.declared.get(event).and_then(|types| types.get(key));
-        if let (Kind::Text, Some(kind)) = (value.kind, declared) {
+        if value.kind == Kind::Text
+            && let Some(kind) = declared
+        {
             let text = std::mem::take(&mut value.text);
             *value = Value { kind: *kind, text };
             if value.json().is_err() {

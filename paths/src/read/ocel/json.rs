@@ -105,6 +105,7 @@ impl<R: BufRead> JsonParts<R> {
             if let Some(part) = self.declared.pop_front() {
                 return Ok(Some(part));
             }
+
             let Some(list) = self.list else {
                 if !self.next_list()? {
                     return Ok(None);
@@ -115,6 +116,7 @@ impl<R: BufRead> JsonParts<R> {
                 self.list = None;
                 continue;
             }
+
             match (list, self.wanted) {
                 (List::Objects, Wanted::Objects) => {
                     let (line, text) = self.values.value()?;

@@ -70,6 +70,7 @@ impl<R: BufRead> XmlParts<R> {
                 Piece::Text(_) | Piece::Close | Piece::Other => continue,
                 Piece::End => return Ok(None),
             };
+
             let wrong = |text: String| Err(Error::new(tag.line, text));
             match (depth, self.list, tag.name()) {
                 (0, _, "log") => {}
@@ -121,6 +122,7 @@ impl<R: BufRead> XmlParts<R> {
         let line = event.line;
         // The attribute whose text is being read.
         let mut open: Option<Attribute> = None;
+
         while self.markup.depth() > LIST {
             match self.markup.next()? {
                 Piece::Open(tag) | Piece::Empty(tag) => {

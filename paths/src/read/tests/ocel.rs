@@ -84,6 +84,7 @@ fn an_event_counts_once_in_each_case_whose_object_it_names() {
             "1 unknown".to_owned(),
         ];
         assert_eq!(read_all(log, Some("order")), orders);
+
         let items = [
             format!("{one} [i1] {first}"),
             format!("{one} [i2] {first}"),
@@ -91,10 +92,12 @@ fn an_event_counts_once_in_each_case_whose_object_it_names() {
             "1 unknown".to_owned(),
         ];
         assert_eq!(read_all(log, Some("item")), items, "capitals do not matter");
+
         let several = "the objects have several types, and only one type can represent the cases: \"Item\" (2), \"order\" (1)";
         assert_eq!(read_all(log, None), [several]);
         let unknown = "no object has the type \"never\"; the types are \"Item\" (2), \"order\" (1)";
         assert_eq!(read_all(log, Some("never")), [unknown]);
+
         assert!(is_ocel(log.as_bytes()));
         assert_eq!(
             read_all(&log.replace("Item", "order"), None).len(),
@@ -134,10 +137,12 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
         let log: String = log.chars().take(80).collect();
         assert!(found.starts_with(expected), "{log}\n{found}\n{expected}");
     }
+
     let mut objects = Objects::default();
     assert_eq!(objects.choose(None), Err(ObjectTypeError::None));
     let error = Ocel::new(long.as_bytes(), objects).next_event().expect_err("it is too long");
     assert_eq!(error.to_string(), "line 2: a value is larger than 16 MiB");
+
     for other in [
         "",
         "{}",

@@ -42,28 +42,35 @@ pub(super) fn report(
         Histogram::Standard(true) => &STANDARD[..],
         Histogram::Bounds(bounds) => bounds,
     };
+
     let starts: Vec<i64> = std::iter::once(0).chain(bounds.iter().copied().map(micros)).collect();
     if bounds.len() > MAX_BOUNDS || !starts.is_sorted_by(|a, b| a < b) {
         return Err(ReportError::Invalid(format!(
             "funnel: `histogram` needs at most {MAX_BOUNDS} positive bounds, in ascending order"
         )));
     }
+
     durations.sort_unstable();
     let below = |bound: i64| durations.partition_point(|duration| *duration < bound);
-    let bins = starts.iter().enumerate().map(|(at, from)| {
-        let to = starts.get(at + 1).copied();
-        DurationBin {
-            from_s: seconds((*from).into()),
-            to_s: to.map(|to| seconds(to.into())),
-            cases: (to.map_or(durations.len(), below) - below(*from)) as u64,
-        }
-    });
-    let mut bins: Vec<DurationBin> = bins.collect();
+    let mut bins: Vec<DurationBin> = starts
+        .iter()
+        .enumerate()
+        .map(|(at, from)| {
+            let to = starts.get(at + 1).copied();
+            DurationBin {
+                from_s: seconds((*from).into()),
+                to_s: to.map(|to| seconds(to.into())),
+                cases: (to.map_or(durations.len(), below) - below(*from)) as u64,
+            }
+        })
+        .collect();
+
     if matches!(asked, Histogram::Standard(_)) {
         let is_used = |bin: &DurationBin| bin.cases > 0;
         bins.truncate(bins.iter().rposition(is_used).map_or(0, |last| last + 1));
         bins.drain(..bins.iter().position(is_used).unwrap_or_default());
     }
+
     let [p25, median, p75, p90, p95] = [25, 50, 75, 90, 95].map(|p| quantile(durations, p));
     Ok(Some(TimeToConvert { n: durations.len() as u64, p25, median, p75, p90, p95, bins }))
 }

@@ -47,6 +47,7 @@ impl Walker {
     pub fn new(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Walker, ReportError> {
         let count = asked.steps.len();
         let windows = asked.step_windows_s.len();
+
         let invalid = |why: String| Err(ReportError::Invalid(format!("funnel: {why}")));
         if windows > 0 && windows + 1 != count {
             return invalid(format!(
@@ -75,6 +76,7 @@ impl Walker {
         if timed && !asked.has_window() {
             return invalid("the mode `window` needs `window_s` or `step_windows_s`".to_owned());
         }
+
         let micros = |seconds: &Option<f64>| seconds.map(|seconds| (seconds * 1e6) as i64);
         let step_windows = asked.step_windows_s.iter().filter(|_| timed);
         let steps = asked.steps.iter().enumerate().map(|(at, step)| match at {
@@ -173,6 +175,7 @@ impl Walker {
         let places = &mut self.places;
         let matches = |step: usize, at: usize| steps[step].contains(case, at);
         let length = case.activities.len();
+
         // A later start matches each step no earlier than the previous start did, so no event is
         // examined twice.
         places.fill(0);
@@ -192,6 +195,7 @@ impl Walker {
                 }
                 depth += 1;
             }
+
             if depth > self.best.len() {
                 self.best.clear();
                 self.best.extend_from_slice(&places[..depth]);
@@ -235,6 +239,7 @@ impl Walker {
             let later = events.partition_point(|event| *event <= at);
             events.get(later).copied()
         };
+
         for step in (0..depth).rev() {
             let mut events = std::mem::take(&mut self.viable[step]);
             let can_continue = |at: &usize| {
@@ -248,6 +253,7 @@ impl Walker {
             events.extend(matching.filter(|at| step + 1 == depth || can_continue(at)));
             self.viable[step] = events;
         }
+
         let Some((starts, later)) = self.viable[..depth].split_first() else {
             return;
         };

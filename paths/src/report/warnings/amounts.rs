@@ -19,6 +19,7 @@ pub(super) fn warnings(
     let query = parts.whole().query;
     let mut found = Vec::new();
     let name = query.measure.as_deref().unwrap_or_default();
+
     let pivot = query.pivot.as_ref().map(|_| ("pivot", query.pivot_counting()));
     let sums = pivot.into_iter().chain([("totals", query.totals_counting())]);
     for (report, counting) in
@@ -29,12 +30,14 @@ pub(super) fn warnings(
         let Some(measure) = &counter.measure else {
             continue;
         };
+
         let by_activity = report == "pivot" && query.pivot_axes().any(|by| *by == By::Activity);
         found.extend(if counter.sums_events {
             of_counted(scope, (&counter, measure), counting, by_activity)
         } else {
             of_paths(scope, &counter, measure, name)
         });
+
         found.extend(other_currencies(scope, |case, summed| {
             if counter.path_amount(case).and_then(Amount::number).is_some() {
                 summed.extend(counter.events(case).next().map(|_| case.times.len() - 1));
@@ -43,6 +46,7 @@ pub(super) fn warnings(
                 .each_amount(case, |one, amount| summed.extend(amount.number().map(|_| one.event)));
         }));
     }
+
     if has_attribution {
         found.extend(of_conversions(parts.scope("attribution")?, name)?);
     }
@@ -62,16 +66,22 @@ fn of_counted(
             audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
         });
     });
+
     // Activities that never have an amount deserve a warning only if the query lists them.
     let is_named = !counting.activities.is_empty();
-    let audits = audits.into_iter().zip(scope.log.names());
     let (audits, activities): (Vec<Audit>, Vec<&str>) = audits
+        .into_iter()
+        .zip(scope.log.names())
         .filter(|(audit, _)| is_named || audit.has_values())
         .map(|(audit, activity)| (audit, &**activity))
         .unzip();
     let audit = audits.into_iter().fold(Audit::default(), Audit::plus);
+
     let mut found = of_events(audit, name, is_named);
-    if let ([first, second, ..], false) = (&activities[..], is_named || by_activity) {
+    if !is_named
+        && !by_activity
+        && let [first, second, ..] = &activities[..]
+    {
         let message = format!(
             "sums combine the values of {name:?} from {} activities, including {first:?} and {second:?}; to add only some, \
              list them in `activities`",
@@ -89,26 +99,31 @@ fn of_events(audit: Audit, name: &str, is_named: bool) -> Vec<Warning> {
             found.push(Warning::new(kind, message).about(name, false));
         }
     };
+
     let message = format!(
         "{} no value of {name:?}; each event adds only its own, so these are left out of sums and means",
         have(audit.missing, "event")
     );
     warn("missing_amount", audit.missing, message);
+
     let message = format!(
         "{} a value of {name:?} that is not a number and is left out of sums",
         have(audit.texts, "event")
     );
     warn("not_numeric", audit.texts, message);
+
     let message = format!(
         "{} a value of {name:?} from earlier in the path; each amount counts once",
         have(audit.carried, "event")
     );
     warn("carried_amount", audit.carried, message);
+
     let message = format!(
         "{} a value of {name:?} that an earlier event has already added; each amount counts once",
         have(audit.repeated, "event")
     );
     warn("repeated_amount", audit.repeated, message);
+
     if is_named {
         let message = format!(
             "{} no amount, because no event of that activity carries {name:?}, and the path's value was missing or \
@@ -126,15 +141,18 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
     let mut repeats = 0_u64;
     let mut inherited = 0_u64;
     let mut previous = (0, None);
+
     scope.each(|case| {
         if counter.events(case).next().is_none() {
             return;
         }
         let amount = measure.of_path(case);
         texts += u64::from(amount == Amount::Text);
+
         let is_goal = |activity: &&u32| goals.as_ref().is_some_and(|g| g.contains(**activity));
         let conversions = case.activities.iter().filter(is_goal).take(2).count();
         repeats += u64::from(conversions > 1);
+
         // A variable keeps its value from one of a customer's paths to the next, so a sum can count
         // one order twice.
         let amount = amount.number();
@@ -143,6 +161,7 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
         let is_new = case.path == 1 || path + 1 == case.path && earlier != amount;
         inherited += u64::from(amount.is_some() && !is_new && conversions == 0);
     });
+
     let mut found = Vec::new();
     if texts > 0 {
         let message = format!(
@@ -199,6 +218,7 @@ fn other_currencies(
     if has_word(query.measure.as_ref()?, expected) {
         return None;
     }
+
     let columns: Vec<usize> = query
         .currency_fields()
         .into_iter()
@@ -207,6 +227,7 @@ fn other_currencies(
     let texts: Vec<&str> = log.values().collect();
     let mut summed = Vec::new();
     let mut others = BTreeSet::<&str>::new();
+
     scope.each(|case| {
         find(case, &mut summed);
         for event in summed.drain(..) {
@@ -220,6 +241,7 @@ fn other_currencies(
             );
         }
     });
+
     let listed = Vec::from_iter(others.into_iter().take(5)).join(", ");
     let message = format!(
         "amounts in {listed} are counted as {expected} without being converted; select one currency with `where`"

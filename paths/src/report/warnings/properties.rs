@@ -36,6 +36,7 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
             }
         });
     }
+
     let carriers = carriers(log, &readers);
     let expected = expected(log, query);
     let found = used.iter().enumerate().filter_map(|(at, (property, in_filter))| {
@@ -48,6 +49,7 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
                 .filter(|_| readers[at].is_per_event())?;
             return Some(Warning::new("missing_property", message).about(&name, *in_filter));
         }
+
         let message = match (property, readers[at]) {
             (Property::Event(_), _) => {
                 format!("no event in this report has the property {name}; check its name")
@@ -111,11 +113,13 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
             of_each: event == COUNTED && names_activities,
         }));
     };
+
     let shared = || query.where_.properties();
     let tested = |step: &'a EventFilter, is_first: bool| -> Vec<&'a Property> {
         let own = step.where_.properties();
         own.chain(shared().filter(|_| is_first)).collect()
     };
+
     if let Some(pivot) = &query.pivot {
         let properties = query.pivot_axes().filter_map(By::property).chain(shared());
         let (read, event) = match &pivot.after {
@@ -127,6 +131,7 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
             properties.filter(|property| is_of_event(property) || query.counts_events());
         expect(properties.collect(), read, event);
     }
+
     if let Some(funnel) = &query.funnel {
         let mut any_step = vec![false; log.names().len()];
         for (step, number) in funnel.steps.iter().zip(1..) {
@@ -137,9 +142,11 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
             let event = format!("event of step {number}");
             expect(tested(step, number == 1), activities, &event);
         }
+
         let split = funnel.by.iter().filter_map(By::property);
         expect(split.collect(), any_step, "step of the funnel");
     }
+
     if let Some(cohorts) = &query.cohorts {
         if let Some(start) = &cohorts.start {
             expect(tested(start, true), activities(log, start), "start event");
@@ -148,6 +155,7 @@ fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
             expect(tested(again, false), activities(log, again), "return event");
         }
     }
+
     if let Some(attribution) = &query.attribution {
         let goals = chosen(log, &query.goals);
         let touches = matching_or_all(log, &attribution.channels);
