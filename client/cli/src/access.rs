@@ -63,9 +63,9 @@ pub(super) async fn run(
         }
         AccessCommand::Enable(args) => args,
     };
+
     let by = args.actor.name();
-    let report = client.enable_access(true, by).await?.report;
-    let report = report.unwrap_or_default();
+    let report = client.enable_access(true, by).await?.report.unwrap_or_default();
     let is_final = args.dry_run || report.guarded || !report.obstacles.is_empty();
     if is_final || !output.json() {
         print_report(&report, output);
@@ -78,10 +78,12 @@ pub(super) async fn run(
     if is_final {
         return Ok(Exit::Done);
     }
+
     if !args.yes && output.confirm("Require credentials from now on?") == Some(false) {
         return Err(CliError::no("cancelled"));
     }
     let response = client.enable_access(false, by).await?;
+
     if output.json() {
         print_report(&response.report.unwrap_or_default(), output);
     }
@@ -111,6 +113,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
             "obstacles": report.obstacles,
         }));
     }
+
     output.data(if report.guarded {
         "access control: on"
     } else {
@@ -122,6 +125,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
     ));
     let nobody = "none; use --server unix:DIR/admin.sock on a node's machine to add one";
     output.data(format_args!("super administrators: {}", listed(&report.administrators, nobody)));
+
     if !report.anonymous_callers.is_empty() {
         output.data(
             "\nthese programs called without credentials in the last day, and will need a token:",
@@ -138,6 +142,7 @@ fn print_report(report: &AccessReport, output: &mut Output) {
         }
         output.data(table);
     }
+
     for obstacle in &report.obstacles {
         output.data(format_args!("problem: {obstacle}"));
     }
@@ -153,6 +158,7 @@ pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result
         CallerKind::LocalAdministrator => "local_administrator",
         CallerKind::Anonymous | CallerKind::Unspecified => "anonymous",
     };
+
     if output.json() {
         let workspaces = me.workspaces.iter().map(|place| {
             json!({ "workspace": place.workspace, "profiles": place.profiles, "permissions": place.permissions })
@@ -169,6 +175,7 @@ pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result
         }));
         return Ok(Exit::Done);
     }
+
     match me.kind() {
         CallerKind::Person => output.data(&me.name),
         CallerKind::ServiceAccount => output.data(format_args!("service account {}", me.name)),
@@ -184,6 +191,7 @@ pub(super) async fn who_am_i(global: &GlobalOpts, output: &mut Output) -> Result
     if !me.sources.is_empty() {
         output.data(format_args!("sources: {}", me.sources.join(", ")));
     }
+
     for place in me.workspaces.iter().filter(|_| me.principal != 0) {
         let name = match place.workspace.as_str() {
             "*" => "all workspaces".to_owned(),

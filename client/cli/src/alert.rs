@@ -201,6 +201,7 @@ pub(super) async fn run(
             let settings = client.alert_settings().await.map_err(CliError::reading)?;
             print::settings(&settings, output);
         }
+
         AlertCommand::Set(args) => {
             let edit = |settings: &mut AlertSettings| {
                 let mut rule = args.rule.take(settings).unwrap_or_else(|new| new);
@@ -212,6 +213,7 @@ pub(super) async fn run(
             };
             change(&client, &args.rule.actor, output, edit).await?;
         }
+
         AlertCommand::Reset(args) => {
             let edit = |settings: &mut AlertSettings| match args.take(settings) {
                 Ok(_) => Ok(()),
@@ -219,6 +221,7 @@ pub(super) async fn run(
             };
             change(&client, &args.actor, output, edit).await?;
         }
+
         AlertCommand::Delay(args) => {
             let edit = |settings: &mut AlertSettings| {
                 settings.fire_after_seconds = args.fire.or(settings.fire_after_seconds);
@@ -227,6 +230,7 @@ pub(super) async fn run(
             };
             change(&client, &args.actor, output, edit).await?;
         }
+
         AlertCommand::Recipient(RecipientCommand::Add(args)) => {
             let edit = |settings: &mut AlertSettings| {
                 settings.recipients.push(AlertRecipient {
@@ -239,6 +243,7 @@ pub(super) async fn run(
             };
             change(&client, &args.to.actor, output, edit).await?;
         }
+
         AlertCommand::Recipient(RecipientCommand::Remove(to)) => {
             let is_it = |one: &AlertRecipient| match &to.email {
                 Some(email) => one.endpoint.is_empty() && address(&one.email) == address(email),
@@ -253,6 +258,7 @@ pub(super) async fn run(
             };
             change(&client, &to.actor, output, edit).await?;
         }
+
         AlertCommand::Test => {
             let results = client.send_test_alert().await?;
             print::notifications(&results, output);
@@ -261,6 +267,7 @@ pub(super) async fn run(
             }
         }
     }
+
     Ok(Exit::Done)
 }
 

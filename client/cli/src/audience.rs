@@ -95,6 +95,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
+
     match command {
         AudienceCommand::Preview(args) => preview::run(&client, &args.file, output).await?,
         AudienceCommand::Put(args) => put(&client, &args, output).await?,

@@ -130,6 +130,7 @@ async fn list(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let (workspace, filter) = filter.into_request();
+
     let fetch = |page_token, room: usize| {
         client.audit(v1::ListAuditRequest {
             workspace: workspace.clone(),
@@ -146,6 +147,7 @@ async fn list(
     {
         rows.extend(page.rows);
     }
+
     if output.json() {
         output.value(&rows.into_iter().map(row_json).collect());
     } else if rows.is_empty() {
@@ -242,9 +244,11 @@ async fn export(
     let request = v1::ExportAuditRequest { workspace, filter };
     let responses = client.export_audit(request).await;
     let mut responses = std::pin::pin!(responses.map_err(CliError::reading)?);
+
     let name = path.as_ref().map_or("the export".to_owned(), |p| p.display().to_string());
     let failed = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
     let mut file = path.as_ref().map(std::fs::File::create).transpose().map_err(failed)?;
+
     let mut lines = 0_usize;
     while let Some(response) = responses.next().await {
         let text = response.map_err(CliError::reading)?.lines;
@@ -255,6 +259,7 @@ async fn export(
         };
         written.map_err(failed)?;
     }
+
     match file {
         Some(file) => {
             file.sync_all().map_err(failed)?;

@@ -213,6 +213,7 @@ pub(super) async fn run(
             if run.yes {
                 return start(&client, operation, filter, &run, output).await;
             }
+
             let spec = BatchSpec::new(operation, filter);
             let preview = client.preview_batch(&spec).await;
             print::preview(&preview.map_err(CliError::reading)?, run.rate, output);
@@ -234,6 +235,7 @@ pub(super) async fn run(
             client.resume_batch(batch.number, rate, actor).await?
         }
     };
+
     print::batch(&batch, output);
     Ok(Exit::Done)
 }

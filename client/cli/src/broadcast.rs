@@ -169,6 +169,7 @@ pub(super) async fn run(
             client.resume_broadcast(name, at_most, actor).await?
         }
     };
+
     print::broadcast(&broadcast, output);
     Ok(Exit::Done)
 }
@@ -188,6 +189,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     let Some(at_most) = args.at_most else {
         return preview(client, content, output).await;
     };
+
     let request = v1::SendBroadcastRequest {
         workspace: String::new(),
         name: args.name.clone(),
@@ -201,6 +203,7 @@ async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Ex
     if sent.duplicate {
         output.talk(format_args!("broadcast {} already exists, and is not sent again", args.name));
     }
+
     if args.wait {
         if !sent.duplicate && !broadcast.note.is_empty() {
             output.talk(format_args!("warning: {}", broadcast.note));
@@ -226,6 +229,7 @@ async fn preview(
     for warning in &preview.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
+
     if output.json() {
         let mut value = reach::to_json(&counts);
         value["starts_at"] = json::time(Some(preview.starts_at));
@@ -234,6 +238,7 @@ async fn preview(
         output.value(&value);
         return Ok(Exit::Done);
     }
+
     output.data(reach::table(&counts, "would be contacted"));
     if !content.at.is_empty() {
         output.talk(format_args!("sending would start at {}", show::time(Some(preview.starts_at))));

@@ -196,29 +196,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     match command {
-        ClusterCommand::Init { secure } => {
-            let begun = if secure {
-                client.cluster_init_secure().await?
-            } else {
-                client.cluster_init().await?
-            };
-            if secure && !begun.guarded {
-                return Err(CliError::no(
-                    "the cluster was created, but is open because the node runs an earlier version; upgrade it, then run \
-                     `sojourn access enable`",
-                ));
-            }
-            if output.json() {
-                output.value(
-                    &serde_json::json!({ "cluster": begun.cluster, "shards": begun.shards, "guarded": begun.guarded }),
-                );
-            } else {
-                output.talk(format_args!(
-                    "created cluster {} with {} shards; the other nodes are joining it",
-                    begun.cluster, begun.shards
-                ));
-            }
-        }
+        ClusterCommand::Init { secure } => create_cluster(&client, secure, output).await?,
         ClusterCommand::BeginRestored(args) => restored::begin(args, &client, output).await?,
         ClusterCommand::Restored => restored::describe(&client, output).await?,
         ClusterCommand::AcceptRestored(args) => changed::accept(&args, &client, output).await?,
@@ -246,8 +224,7 @@ pub(super) async fn run(
         ClusterCommand::Shards => {
             let status = client.cluster_status().await.map_err(CliError::reading)?;
             if output.json() {
-                let shards = status.shards.iter();
-                output.value(&shards.map(|s| json::shard(&status, s)).collect());
+                output.value(&status.shards.iter().map(|s| json::shard(&status, s)).collect());
             } else {
                 output.data(text::shards(&status));
                 output.talk(text::whose(&status));
@@ -269,26 +246,16 @@ pub(super) async fn run(
             return apply(&client, &args.wishes.wishes(&client).await?, &args.how, output).await;
         }
         ClusterCommand::Drain(args) => {
-            return apply(
-                &client,
-                &[ClusterChange::Drain(args.node.id(&client).await?)],
-                &args.how,
-                output,
-            )
-            .await;
+            let change = ClusterChange::Drain(args.node.id(&client).await?);
+            return apply(&client, &[change], &args.how, output).await;
         }
         ClusterCommand::Remove(args) => {
-            let wish = removal(args.node.node.id(&client).await?, args.force);
-            return apply(&client, &[wish], &args.node.how, output).await;
+            let change = removal(args.node.node.id(&client).await?, args.force);
+            return apply(&client, &[change], &args.node.how, output).await;
         }
         ClusterCommand::Activate(args) => {
-            return apply(
-                &client,
-                &[ClusterChange::Activate(args.node.id(&client).await?)],
-                &args.how,
-                output,
-            )
-            .await;
+            let change = ClusterChange::Activate(args.node.id(&client).await?);
+            return apply(&client, &[change], &args.how, output).await;
         }
         ClusterCommand::RepairTime(args) => repair_time::run(&client, &args, output).await?,
         ClusterCommand::Upgrade(args) => return upgrade::run(&client, &args, output).await,
@@ -329,7 +296,35 @@ pub(super) async fn run(
             return Ok(if answer.equal { Exit::Done } else { Exit::No });
         }
     }
+
     Ok(Exit::Done)
+}
+
+async fn create_cluster(
+    client: &Client,
+    secure: bool,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let created =
+        if secure { client.cluster_init_secure().await? } else { client.cluster_init().await? };
+    if secure && !created.guarded {
+        return Err(CliError::no(
+            "the cluster was created, but is open because the node runs an earlier version; \
+             upgrade it, then run `sojourn access enable`",
+        ));
+    }
+
+    if output.json() {
+        output.value(&serde_json::json!({
+            "cluster": created.cluster, "shards": created.shards, "guarded": created.guarded,
+        }));
+    } else {
+        output.talk(format_args!(
+            "created cluster {} with {} shards; the other nodes are joining it",
+            created.cluster, created.shards
+        ));
+    }
+    Ok(())
 }
 
 /// Fetches the nodes' names for a message. If that fails, the message shows only their IDs.

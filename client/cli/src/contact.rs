@@ -49,6 +49,7 @@ pub(super) async fn run(
             }
             output.talk("contact policy saved");
         }
+
         ContactCommand::Show => {
             let policy = client.contact_policy().await.map_err(CliError::reading)?;
             if output.json() {
@@ -67,10 +68,12 @@ pub(super) async fn run(
                 }
             }
         }
+
         ContactCommand::Delete(args) => {
             client.put_contact_policy("", args.actor.name()).await?;
             output.talk("removed all frequency caps and quiet hours");
         }
     }
+
     Ok(Exit::Done)
 }

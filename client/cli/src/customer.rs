@@ -131,6 +131,7 @@ pub(super) async fn run(
         global.deadline = sojourn_sdk::DEADLINE_MAX;
     }
     let client = global.client().await?;
+
     match command {
         CustomerCommand::List(args) => list::run(&client, &args, output).await?,
         CustomerCommand::Messages(args) => {
@@ -255,12 +256,14 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
     let links = customer.links.iter().map(linking::link_text);
     let conflicts = customer.conflicts.iter().map(linking::conflict_text);
     lines.extend(links.chain(conflicts).map(|line| format!("  {line}")));
+
     lines.push(format!("  {}", consent_text(customer.consent.as_ref())));
     lines.extend(customer.email_check.iter().map(|check| match check.delayed_until {
         _ if !check.code.is_empty() => format!("  cannot be emailed: {}", check.reason),
         None => "  can be emailed".to_owned(),
         at => format!("  can be emailed from {}", show::time(at)),
     }));
+
     for (name, attribute) in &customer.attributes {
         lines.push(format!(
             "  {name}: {}, since {}",
@@ -276,6 +279,7 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
         let since = show::time(Some(entry.since));
         lines.push(format!("  waiting to enter {} since {since}", entry.journey));
     }
+
     for run in &customer.runs {
         let outcome = run.outcome.as_ref();
         lines.push(format!(

@@ -140,11 +140,13 @@ pub(super) async fn run(
     let client = global.client().await?;
     // The first computation of a dashboard may have to read the workspace's history.
     let patient = client.with_deadline(DEADLINE_MAX);
+
     match command {
         DashboardCommand::List => {
             let dashboards = client.dashboards().await.map_err(CliError::reading)?;
             print::list(&dashboards, output);
         }
+
         DashboardCommand::Show(args) => {
             let dashboards = client.dashboards().await.map_err(CliError::reading)?;
             let found = dashboards
@@ -157,6 +159,7 @@ pub(super) async fn run(
                 output.data(found.text.trim_end())
             }
         }
+
         DashboardCommand::Put(args) => {
             let text = read(&args.file)?;
             let saved = client
@@ -171,6 +174,7 @@ pub(super) async fn run(
             }
             email::warn(&saved.warnings, output);
         }
+
         DashboardCommand::Run(args) => {
             let text = args.file.as_deref().map(read).transpose()?;
             let request = RunDashboardRequest {
@@ -189,6 +193,7 @@ pub(super) async fn run(
                     .unwrap_or_else(|| CliError::reading(error))
             })?;
             print::result(&result, output);
+
             let failed = result.cards.iter().filter(|card| !card.error.is_empty()).count();
             let all = result.cards.len();
             if failed > 0 {
@@ -196,6 +201,7 @@ pub(super) async fn run(
                 return Err(CliError::no(text));
             }
         }
+
         DashboardCommand::Send(args) => {
             let request = SendDashboardRequest {
                 workspace: String::new(),
@@ -211,6 +217,7 @@ pub(super) async fn run(
                 return Err(CliError::no("the report did not reach every recipient"));
             }
         }
+
         DashboardCommand::Schedule(args) => {
             let schedule = DashboardSchedule {
                 to: args.to,
@@ -227,18 +234,20 @@ pub(super) async fn run(
                 email::warn(&[set.warning], output);
             }
         }
+
         DashboardCommand::Unschedule(args) => {
             client.schedule_dashboard(&args.name, None, args.actor.name()).await?;
             output.talk(format_args!("dashboard {} is not emailed", args.name));
         }
+
         DashboardCommand::Delete(args) => {
-            let deleted = client.delete_dashboard(&args.name, args.actor.name());
-            if !deleted.await? {
+            if !client.delete_dashboard(&args.name, args.actor.name()).await? {
                 return Err(missing(&args.name));
             }
             output.talk(format_args!("dashboard {} deleted", args.name));
         }
     }
+
     Ok(Exit::Done)
 }
 

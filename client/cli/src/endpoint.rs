@@ -133,11 +133,13 @@ pub(super) async fn run(
             };
             let uses_new_fields = !matches!(endpoint.definition.trim(), "" | "{}")
                 || endpoint.credentials.iter().any(|c| !credentials::location(c).is_empty());
+
             let reset = limits::keep_or_warn(&client, &mut endpoint).await?;
             let saved = client.put_endpoint_with_warnings(endpoint, put.by.name()).await?;
             for warning in saved.warnings.iter().chain(&reset) {
                 output.talk(format_args!("warning: {warning}"));
             }
+
             let endpoint = saved.endpoint.unwrap_or_default();
             if uses_new_fields && endpoint.definition.is_empty() && endpoint.credentials.is_empty()
             {
@@ -146,25 +148,28 @@ pub(super) async fn run(
                      version; upgrade it and run this command again",
                 ));
             }
+
             if output.json() {
                 output.value(&json::endpoint(&endpoint));
             } else {
                 output.talk(format_args!("endpoint {} is at {}", endpoint.name, endpoint.url));
             }
         }
+
         EndpointCommand::List => {
             let answer = client.endpoint_states().await.map_err(CliError::reading)?;
             let endpoints = &answer.endpoints;
             let state = |e: &v1::Endpoint| answer.states.iter().find(|s| s.name == e.name);
             if output.json() {
-                let all = endpoints.iter();
-                output.value(&all.map(|e| json::endpoint_state(e, state(e))).collect());
+                output
+                    .value(&endpoints.iter().map(|e| json::endpoint_state(e, state(e))).collect());
             } else if endpoints.is_empty() {
                 output.talk("no endpoints; create one with `sojourn endpoint put NAME --url URL`");
             } else {
                 output.data(table(&answer));
             }
         }
+
         EndpointCommand::Show(args) => {
             let all = client.endpoint_states().await.map_err(CliError::reading)?;
             describe(&all, &args, output)?;
@@ -175,6 +180,7 @@ pub(super) async fn run(
             output.talk(format_args!("endpoint {} deleted", delete.name));
         }
     }
+
     Ok(Exit::Done)
 }
 
@@ -201,6 +207,7 @@ fn describe(
     let state = all.states.iter().find(|s| s.name == *name);
     let operations: Vec<_> =
         all.operations.iter().filter(|op| op.endpoint == *name).cloned().collect();
+
     if output.json() {
         let mut value = json::endpoint_state(endpoint, state);
         value["operations"] = operations_json(&operations);
@@ -297,6 +304,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
         ("running", Align::Right),
         ("waiting", Align::Right),
     ]);
+
     for e in &answer.endpoints {
         let secret = match (e.secret_env.as_str(), e.secret_file.as_str()) {
             ("", "") => "none".to_owned(),
@@ -307,6 +315,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
         let or = |number: u32, default: u32| if number == 0 { default } else { number };
         let state = answer.states.iter().find(|s| s.name == e.name);
         let timeout = format!("{} ms", or(e.timeout_ms, 15_000));
+
         table.row([
             e.name.clone(),
             e.url.clone(),

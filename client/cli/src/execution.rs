@@ -271,6 +271,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     let read = Read::default();
+
     match command {
         ExecutionCommand::List(args) => return list(&client, args, output).await,
         ExecutionCommand::Count(args) => return count(&client, args, output).await,
@@ -304,6 +305,7 @@ pub(super) async fn run(
                 output.data(why_text(&why));
             }
         }
+
         ExecutionCommand::Override(args) => {
             let execution = args.execution.reference()?;
             let command = args.by.command();
@@ -352,6 +354,7 @@ pub(super) async fn run(
             commanded(answer, &command, output)?;
         }
     }
+
     Ok(Exit::Done)
 }
 
@@ -398,6 +401,7 @@ async fn list(
             .await
             .map_err(CliError::reading)?;
     }
+
     let condition = v1::ExecutionFilter {
         r#where: f.whole_condition(),
         visited: f.visited,
@@ -429,6 +433,7 @@ async fn list(
         page_size,
         ..Default::default()
     }));
+
     let mut table = Table::new(&[
         ("execution", Align::Left),
         ("journey", Align::Left),
@@ -451,18 +456,10 @@ async fn list(
             output.line(&json::execution(&e));
             continue;
         }
-        let stage =
-            e.outcome.as_ref().map_or_else(|| e.stage.clone(), |o| format!("{} ({o})", e.stage));
-        table.row([
-            e.id.clone(),
-            e.journey.clone(),
-            show::identifier(e.customer.as_ref()),
-            show::status(e.status).to_owned(),
-            stage,
-            show::time(Some(e.entered_occurred)),
-            show::flags(&e),
-        ]);
+
+        table.row(list_row(&e));
     }
+
     if let Some(journey) = f.journey.filter(|_| shown == 0) {
         // The server may have a warning that explains the empty result. `list_by` drops warnings,
         // so get them from a count.
@@ -472,6 +469,7 @@ async fn list(
             output.talk(format_args!("warning: {warning}"));
         }
     }
+
     if !output.json() {
         if table.is_empty() {
             output.talk("no executions");
@@ -483,6 +481,22 @@ async fn list(
         output.talk(format_args!("showing the first {shown}; raise --limit to see more"));
     }
     Ok(Exit::Done)
+}
+
+fn list_row(execution: &v1::Execution) -> [String; 7] {
+    let stage = match &execution.outcome {
+        Some(outcome) => format!("{} ({outcome})", execution.stage),
+        None => execution.stage.clone(),
+    };
+    [
+        execution.id.clone(),
+        execution.journey.clone(),
+        show::identifier(execution.customer.as_ref()),
+        show::status(execution.status).to_owned(),
+        stage,
+        show::time(Some(execution.entered_occurred)),
+        show::flags(execution),
+    ]
 }
 
 async fn count(
@@ -499,8 +513,10 @@ async fn count(
         output.value(&json::count(&counted));
         return Ok(Exit::Done);
     }
+
     let or_more = if counted.at_least { " or more" } else { "" };
     output.data(format_args!("{}{or_more}", counted.count));
+
     if args.by_stage {
         let right = |name| (name, Align::Right);
         let mut table = Table::new(&[
@@ -519,6 +535,7 @@ async fn count(
         }
         output.data(table);
     }
+
     output.missing(&counted.missing_shards);
     Ok(Exit::Done)
 }

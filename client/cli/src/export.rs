@@ -133,10 +133,10 @@ impl ExportArgs {
             ))
         })?;
         let time = |flag: &str, text: &Option<String>| {
-            let time = text.as_deref().map(str::parse::<TimeArg>);
-            let invalid = |why: String| CliError::usage(format!("{flag}: {why}"));
-            let time = time.transpose().map_err(invalid);
-            time.map(|time| time.map(|time| time.micros(&zone)))
+            text.as_deref()
+                .map(|text| text.parse::<TimeArg>().map(|time| time.micros(&zone)))
+                .transpose()
+                .map_err(|why| CliError::usage(format!("{flag}: {why}")))
         };
         let table = match self.table {
             Table::Signals => ExportTable::Signals,
@@ -145,6 +145,7 @@ impl ExportArgs {
             Table::Merges => ExportTable::Merges,
             Table::Messages => ExportTable::Messages,
         };
+
         Ok(v1::ExportSelection {
             table: table.into(),
             journeys: self.journey.clone(),
@@ -260,6 +261,7 @@ fn report(job: &Job, exported: &Exported, output: &mut Output) {
     for note in &exported.notes {
         output.talk(format_args!("warning: {note}{hint}"));
     }
+
     let started = &exported.started;
     let file = job.args.output.as_ref().map(|p| p.display().to_string());
     if output.json() && file.is_some() {
@@ -274,6 +276,7 @@ fn report(job: &Job, exported: &Exported, output: &mut Output) {
         }));
         return;
     }
+
     output.talk(format_args!(
         "exported {} {}{}{}",
         show::count(exported.rows),

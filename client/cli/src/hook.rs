@@ -94,42 +94,11 @@ pub(super) async fn run(
     if let HookCommand::Try(args) = &command {
         return sample::run(args, global, output).await;
     }
+
     let client = global.client().await?;
     match command {
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
-        HookCommand::List => {
-            let list = client.hooks_with_activity().await.map_err(CliError::reading)?;
-            let hooks = list.hooks;
-            let activity = list.activity;
-            let activity = |name: &str| activity.get(name).copied().unwrap_or_default();
-            if output.json() {
-                let each = hooks.iter().map(|hook| {
-                    let mut value = to_json(hook);
-                    let latest = activity(&hook.name);
-                    value["last_delivery_at"] = crate::json::time(latest.last_delivery_at);
-                    value["last_failure_at"] = crate::json::time(latest.last_failure_at);
-                    value
-                });
-                output.value(&each.collect());
-            } else if hooks.is_empty() {
-                output.talk("no hooks; create one with `sojourn hook put NAME --type TYPE --customer email=/email`");
-            } else {
-                let mut table = Table::new(&[
-                    ("name", Align::Left),
-                    ("type", Align::Left),
-                    ("customer", Align::Left),
-                    ("accepted from", Align::Left),
-                    ("last delivery", Align::Left),
-                ]);
-                for hook in hooks {
-                    let cells = [kind(&hook), customer(&hook), who(&hook)];
-                    let [kind, customer, who] = cells;
-                    let last = crate::show::time(activity(&hook.name).last_delivery_at);
-                    table.row([hook.name, kind, customer, who, last]);
-                }
-                output.data(table);
-            }
-        }
+        HookCommand::List => list_hooks(&client, output).await?,
         HookCommand::Show(args) => {
             let found = client.hook(&args.name).await.map_err(CliError::reading)?;
             match found.hook.as_ref().filter(|_| args.document) {
@@ -176,6 +145,44 @@ pub(super) async fn run(
         }
     }
     Ok(Exit::Done)
+}
+
+async fn list_hooks(client: &sojourn_sdk::Client, output: &mut Output) -> Result<(), CliError> {
+    let response = client.hooks_with_activity().await.map_err(CliError::reading)?;
+    let hooks = response.hooks;
+    let activity = |name: &str| response.activity.get(name).copied().unwrap_or_default();
+
+    if output.json() {
+        let values = hooks.iter().map(|hook| {
+            let mut value = to_json(hook);
+            let latest = activity(&hook.name);
+            value["last_delivery_at"] = json::time(latest.last_delivery_at);
+            value["last_failure_at"] = json::time(latest.last_failure_at);
+            value
+        });
+        output.value(&values.collect());
+        return Ok(());
+    }
+    if hooks.is_empty() {
+        output.talk(
+            "no hooks; create one with `sojourn hook put NAME --type TYPE --customer email=/email`",
+        );
+        return Ok(());
+    }
+
+    let mut table = Table::new(&[
+        ("name", Align::Left),
+        ("type", Align::Left),
+        ("customer", Align::Left),
+        ("accepted from", Align::Left),
+        ("last delivery", Align::Left),
+    ]);
+    for hook in &hooks {
+        let last_delivery = show::time(activity(&hook.name).last_delivery_at);
+        table.row([hook.name.clone(), kind(hook), customer(hook), who(hook), last_delivery]);
+    }
+    output.data(table);
+    Ok(())
 }
 
 fn kind(hook: &Hook) -> String {
@@ -235,6 +242,7 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
         ("customer", Align::Left),
         ("reason", Align::Left),
     ]);
+
     for delivery in failures {
         let at = show::time(Some(delivery.at));
         if delivery.events.is_empty() {
@@ -252,6 +260,7 @@ fn print_failures(failures: &[Delivery], output: &mut Output) {
             ]);
         }
     }
+
     output.data("");
     output.data(table);
 }
@@ -272,6 +281,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         output.value(&value);
         return;
     }
+
     output.data(&found.address);
     if !found.write_key.is_empty() {
         output.data(&found.write_key);
@@ -292,6 +302,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         let until = show::time(found.old_until);
         output.talk(format_args!("until {until} also {}", found.old_address));
     }
+
     if found.deliveries.is_empty() {
         output.talk("no deliveries since the nodes started");
         return;
@@ -305,6 +316,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
     if !counts.is_empty() {
         output.talk(format_args!("since the nodes started: {counts}"));
     }
+
     let mut table = Table::new(&[
         ("delivered", Align::Left),
         ("answer", Align::Right),
@@ -327,6 +339,7 @@ fn print(found: &GetHookResponse, output: &mut Output) {
         ]);
     }
     output.data(table);
+
     if !found.failures.is_empty() {
         print_failures(&found.failures, output);
     }

@@ -96,6 +96,7 @@ async fn put(client: &Client, args: &PutArgs, output: &mut Output) -> Result<(),
         );
         return Err(CliError::new(Exit::Unknown, text));
     }
+
     let settings = saved.settings.unwrap_or_default();
     if output.json() {
         let mut value = settings_json(&settings);
@@ -134,6 +135,7 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
             value["saved_at"] = json::time(Some(found.saved_at));
             output.value(&value);
         }
+
         (Some(settings), false) => {
             let mut table = Table::new(&[
                 ("rank", Align::Right),
@@ -170,6 +172,7 @@ async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError>
         all.extend(page.conflicts);
     }
     all.sort_by_key(|conflict| conflict.at);
+
     if output.json() {
         for conflict in &all {
             output.line(&json::conflict(conflict));
@@ -204,6 +207,7 @@ async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(
         total.linked += page.linked;
         total.conflicts += page.conflicts;
     }
+
     if output.json() {
         output.value(&json!({
             "applied": apply, "customers": total.customers, "identifiers": total.identifiers,
@@ -211,6 +215,7 @@ async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(
         }));
         return Ok(());
     }
+
     let customers = show::count(total.customers);
     if apply {
         let linked = show::count(total.linked);

@@ -114,6 +114,7 @@ pub(super) async fn run(
             "--patience is out of range, expected more than 0 and at most 60s",
         ));
     }
+
     // Connect now to fail fast if there is no server. Later outages are retried.
     let client = global.client().await?;
     if args.history {
@@ -125,12 +126,14 @@ pub(super) async fn run(
             .await
             .map_err(CliError::reading)?;
     }
+
     if is_contact_list(&mapping) {
         output.talk(
             "warning: this looks like a list of contacts, whose later changes a signal import can skip as duplicates; to \
              create or update customers, use `sojourn customer import`",
         );
     }
+
     let consent = args.consent.read(&mut mapping, &args.files)?;
     let result = import_files(args, client, mapping, &consent, output).await;
     if consent.may_be_unrecorded() {
@@ -153,6 +156,7 @@ async fn import_files(
     for note in &consent_notes {
         output.talk(format_args!("note: {note}"));
     }
+
     titles::assign_types(&client.with_deadline(args.patience), &mut mapping, &args.files).await?;
     let mut total = Summary::default();
     let mut files = Vec::new();
@@ -171,6 +175,7 @@ async fn import_files(
         old: OldRows::new(args.history || args.yes),
         linked: Linked::scan(client.with_deadline(args.patience), &args.files, &mapping).await?,
     };
+
     let people = seen.linked.as_ref().map(|linked| &linked.people);
     let batches = plan(args, &mapping, people, &mut titles, &mut seen.old, output)?;
     seen.old.confirm(&client, output).await?;
@@ -178,12 +183,14 @@ async fn import_files(
         paths::keep(&client, name, &args.files, &mapping, output).await?;
     }
     titles.tell(&client, output).await;
+
     for batch in batches {
         let mut source = batch.open(&mapping, &mut titles, seen.linked.as_mut()).await?;
         let sent = send(&client, &batch, &mut source, args, &mapping, &mut seen, output).await;
         titles.of_source(&source);
         titles.tell(&client, output).await;
         let (summaries, end) = sent?;
+
         for (path, summary) in batch.files.iter().zip(summaries) {
             if args.files.len() > 1 && !output.json() {
                 output.data(format_args!("{}\n{}\n", path.display(), summary.text()));
@@ -194,6 +201,7 @@ async fn import_files(
             files.push(value);
             total.merge(summary);
         }
+
         match end {
             End::Complete => {}
             End::Interrupted => exit = Exit::Interrupted,
@@ -206,31 +214,16 @@ async fn import_files(
             break;
         }
     }
+
     // Streamed input could not be scanned in advance, so print the consent notes that were found
     // while sending it.
     for note in consent.notes().iter().filter(|note| !consent_notes.contains(note)) {
         output.talk(format_args!("note: {note}"));
     }
-    if exit == Exit::Done
-        && let Err(trouble) = seen.opt_outs.finish(&mut seen.unwoken, output).await
-    {
-        output.talk(format_args!(
-            "error: not every opt-out was recorded; run the command again: {}",
-            trouble.text
-        ));
-        exit = trouble.exit;
-    }
     if exit == Exit::Done {
-        let client = client.with_deadline(args.patience);
-        let woken = seen.unwoken.finish(&client, args.wake_at_most, output);
-        exit = woken.await.unwrap_or_else(|trouble| {
-            output.talk(format_args!(
-                "error: the rows were imported, but not every execution was woken: {}",
-                trouble.text
-            ));
-            trouble.exit
-        });
+        exit = record_opt_outs_and_wake(args, &client, &mut seen, output).await;
     }
+
     let incidents = if exit == Exit::Done {
         seen.touched.incidents(&client, output).await
     } else {
@@ -246,6 +239,7 @@ async fn import_files(
     } else {
         output.data(total.text());
     }
+
     if let Some(name) = args.paths.as_ref().filter(|_| total.kept_for_paths() > 0) {
         output.talk(format_args!(
             "{} rows moved no journey but were kept; see them with `sojourn path overview --definition {name}`",
@@ -257,10 +251,36 @@ async fn import_files(
         let dropped = total.rows().saturating_sub(total.kept_for_paths());
         paths::hint(&client, dropped, output).await;
     }
+
     if exit == Exit::Done && (total.failures() > 0 || seen.opt_outs.failures > 0) {
         exit = Exit::No;
     }
     Ok(exit)
+}
+
+/// Runs the steps that follow the last row, and reports the first that fails.
+async fn record_opt_outs_and_wake(
+    args: &ImportArgs,
+    client: &Client,
+    seen: &mut Seen,
+    output: &mut Output,
+) -> Exit {
+    if let Err(error) = seen.opt_outs.finish(&mut seen.unwoken, output).await {
+        output.talk(format_args!(
+            "error: not every opt-out was recorded; run the command again: {}",
+            error.text
+        ));
+        return error.exit;
+    }
+
+    let client = client.with_deadline(args.patience);
+    seen.unwoken.finish(&client, args.wake_at_most, output).await.unwrap_or_else(|error| {
+        output.talk(format_args!(
+            "error: the rows were imported, but not every execution was woken: {}",
+            error.text
+        ));
+        error.exit
+    })
 }
 
 /// Guesses whether the file is a contact list rather than an event log. All rows must have the same
@@ -302,6 +322,7 @@ async fn send(
         // are still linked in the same way.
         fingerprint.push_str(&format!("-{:x}", linked.people.fingerprint()));
     }
+
     // `--wake-at-most` needs every row's receipt to count the executions to wake, so it cannot
     // resume partway.
     let can_resume = !args.no_resume && args.wake_at_most.is_none();
@@ -321,6 +342,7 @@ async fn send(
     if let Some(resume) = resume.as_ref().filter(|r| r.state.rows > 0) {
         summaries = vec![go_on(resume, source, output)?];
     }
+
     let names: Vec<_> = batch
         .files
         .iter()
@@ -338,10 +360,14 @@ async fn send(
     for note in source.notes() {
         output.talk(format_args!("warning: {name}: {note}"));
     }
+
     let summaries = rows.summaries;
-    if let (Some(resume), [summary]) = (&mut resume, &summaries[..]) {
+    if let Some(resume) = &mut resume
+        && let [summary] = &summaries[..]
+    {
         resume.state.summary.clone_from(summary);
     }
+
     let seconds = progress.elapsed().as_secs_f64();
     output.talk(format_args!(
         "{name}: {} {} in {seconds:.1} s, {} per second",
@@ -355,7 +381,17 @@ async fn send(
              customers do not fire",
         );
     }
-    let end = match (end, &mut resume) {
+
+    Ok((summaries, record_resume_point(end, resume.as_mut(), output)?))
+}
+
+/// Deletes the state file of a complete import. Otherwise saves it, and says how to continue.
+fn record_resume_point(
+    end: End,
+    resume: Option<&mut Resume>,
+    output: &mut Output,
+) -> Result<End, CliError> {
+    Ok(match (end, resume) {
         (End::Complete, Some(resume)) => {
             resume.forget().map_or_else(End::Stopped, |()| End::Complete)
         }
@@ -374,8 +410,7 @@ async fn send(
             end
         }
         (end @ End::Complete, None) => end,
-    };
-    Ok((summaries, end))
+    })
 }
 
 /// Skips the rows that an earlier run completed, and returns their results.

@@ -65,19 +65,17 @@ pub(super) async fn run(
                 output.talk("older messages are not shown; raise --limit or use --to");
             }
         }
+
         InboxCommand::Show(args) => {
             let id = match args.id {
                 Some(id) => id,
                 None => {
-                    list(&client, "", 1)
-                        .await?
-                        .messages
-                        .pop()
-                        .ok_or_else(|| CliError::no("the inbox is empty"))?
-                        .id
+                    let mut newest = list(&client, "", 1).await?.messages;
+                    newest.pop().ok_or_else(|| CliError::no("the inbox is empty"))?.id
                 }
             };
             let message = client.inbox_message(&id).await.map_err(CliError::reading)?;
+
             if output.json() {
                 output.value(&to_json(&message));
             } else if let Some(request) = &message.request {

@@ -89,6 +89,7 @@ impl Touched {
         if self.executions.is_empty() {
             return incidents;
         }
+
         let filter = v1::ExecutionFilter {
             journeys: self.journeys.iter().cloned().collect(),
             incident: Some(true),
@@ -99,6 +100,7 @@ impl Touched {
             page_size: 1_000,
             ..Default::default()
         };
+
         let mut found = std::pin::pin!(client.list_by(request).take(ASKED));
         while let Some(execution) = found.next().await {
             match execution {

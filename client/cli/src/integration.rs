@@ -142,6 +142,7 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
     for integration in &integrations {
         warn_if_outdated(integration, output);
     }
+
     if output.json() {
         output.value(&serde_json::json!({
             "integrations": integrations.iter().map(integration_json).collect::<Value>(),
@@ -149,6 +150,7 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
         }));
         return Ok(());
     }
+
     if !integrations.is_empty() {
         let mut connected = table(&["integration", "preset", "direction", "url"]);
         for one in &integrations {
@@ -158,6 +160,7 @@ async fn list(client: &Client, output: &mut Output) -> Result<(), CliError> {
         }
         output.data(format_args!("{connected}\n"));
     }
+
     let mut available = table(&["preset", "description"]);
     for preset in presets {
         available.row([preset.name, preset.description]);
@@ -200,6 +203,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     let Some(preset) = &integration.preset else {
         return;
     };
+
     let name = &integration.name;
     output.data(format_args!("{}: {}", preset.title, preset.description));
     if name.is_empty() {
@@ -217,6 +221,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
     if integration.outgoing {
         output.data(format_args!("outgoing: {}", integration.url));
     }
+
     if !preset.settings.is_empty() {
         let mut settings = table(&["setting", "value", "description"]);
         for setting in &preset.settings {
@@ -229,6 +234,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
         }
         output.data(format_args!("\n{settings}"));
     }
+
     if !preset.credentials.is_empty() {
         let mut secrets = table(&["credential", "location", "description"]);
         for needed in &preset.credentials {
@@ -238,6 +244,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
         }
         output.data(format_args!("\n{secrets}"));
     }
+
     if !preset.signals.is_empty() {
         let mut signals = table(&["signal", "identifiers", "title"]);
         for signal in &preset.signals {
@@ -249,6 +256,7 @@ fn describe(integration: &v1::Integration, output: &mut Output) {
         }
         output.data(format_args!("\n{signals}"));
     }
+
     if !preset.operations.is_empty() {
         output.data(format_args!("\n{}", operations_table(&preset.operations)));
     }
@@ -283,6 +291,7 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
         actor: args.by.name().to_owned(),
         ..Default::default()
     };
+
     let saved = client.put_integration(request).await?;
     for warning in &saved.warnings {
         output.talk(format_args!("warning: {warning}"));
@@ -291,12 +300,14 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
     if args.rate.is_some_and(|rate| rate > 0.0) && integration.rate <= 0.0 {
         output.talk("warning: --rate was ignored, because the server runs an earlier release");
     }
+
     if output.json() {
         let mut value = integration_json(&integration);
         value["hook_url"] = Some(saved.hook_url).filter(|url| !url.is_empty()).into();
         output.value(&value);
         return Ok(());
     }
+
     let name = integration.name;
     let preset = integration.preset.unwrap_or_default();
     let direction = directions(integration.incoming, integration.outgoing);

@@ -277,6 +277,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
         if compiled.is_none() {
             exit = Exit::No;
         }
+
         if output.json() {
             files.push(json!({
                 "file": path.display().to_string(),
@@ -286,6 +287,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
             }));
             continue;
         }
+
         for problem in &problems {
             output.data(line(path, problem));
         }
@@ -307,6 +309,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
             }
         }
     }
+
     if output.json() {
         output.value(&Value::from(files));
     }
@@ -379,6 +382,7 @@ async fn graph(
             }
         }
     };
+
     let drawing = match args.format {
         GraphFormat::Mermaid => graph::mermaid(&compiled),
         GraphFormat::Dot => graph::graphviz(&compiled),

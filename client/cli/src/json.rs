@@ -55,6 +55,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
     let values = |map: &std::collections::BTreeMap<String, v1::Value>| -> Map<String, Value> {
         map.iter().map(|(k, v)| (k.clone(), value(Some(v)))).collect()
     };
+
     let owed: Vec<Value> = e
         .owed
         .iter()
@@ -86,6 +87,7 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
             "number": i.number, "place": i.place, "message": i.message, "action": i.action,
         }))
     });
+
     present(json!({
         "id": e.id, "journey": e.journey, "version": e.version, "customer": identifier(e.customer.as_ref()),
         "instance": e.instance, "run": e.run, "status": show::status(e.status), "stage": e.stage, "visit": e.visit,
@@ -173,6 +175,7 @@ pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
         Some(C::Other(other)) => json!({ "other": other }),
         None => Value::Null,
     };
+
     let parts: Vec<Value> = entry
         .parts
         .iter()
@@ -184,6 +187,7 @@ pub(super) fn timeline_entry(entry: &v1::TimelineEntry) -> Value {
             })
         })
         .collect();
+
     present(json!({
         "position": position(entry.position.as_ref()), "decision": entry.decision, "at": time(Some(entry.at)),
         "occurred": time(Some(entry.occurred)), "cause": cause, "parts": parts,
@@ -336,6 +340,7 @@ fn event(e: &v1::Event) -> Value {
         ),
         None => ("other", json!({})),
     };
+
     let mut value = present(detail);
     value["number"] = Value::from(e.number);
     value["at"] = time(Some(e.at));

@@ -145,6 +145,7 @@ impl MappingArgs {
                 })?
             }
         };
+
         let over = |flag: &Option<String>, key: &mut Option<String>| {
             if flag.is_some() {
                 key.clone_from(flag);
@@ -154,11 +155,13 @@ impl MappingArgs {
             file.type_const = None;
         }
         if self.type_const.is_some() {
-            (file.r#type, file.type_prefix) = (None, None);
+            file.r#type = None;
+            file.type_prefix = None;
         }
         if self.format.is_some() {
             file.format = self.format;
         }
+
         over(&self.id, &mut file.id);
         over(&self.time, &mut file.time);
         over(&self.time_of_day, &mut file.time_of_day);
@@ -171,6 +174,7 @@ impl MappingArgs {
         over(&self.separator, &mut file.separator);
         over(&self.escape, &mut file.escape);
         over(&self.encoding, &mut file.encoding);
+
         if self.date_order.is_some() {
             file.date_order = self.date_order;
         }
@@ -189,6 +193,7 @@ impl MappingArgs {
         if !self.attributes.is_empty() {
             file.attributes.clone_from(&self.attributes);
         }
+
         over(&self.sheet, &mut settings.sheet);
         settings.detect_numbers |= self.detect_numbers;
         settings.text_columns.extend_from_slice(&self.text_column);
@@ -198,6 +203,7 @@ impl MappingArgs {
         if !self.missing.is_empty() {
             settings.missing.clone_from(&self.missing);
         }
+
         settings.mapping = Mapping::from_file(file)
             .map_err(|e| CliError::usage(format!("the mapping is not valid: {e}")))?;
         Ok(settings)

@@ -72,9 +72,11 @@ async fn list(
     request.set_only(MessageStatus::from_str_name(&format!("{PREFIX}{only}")).unwrap_or_default());
     let mut room = if filter.limit == 0 { usize::MAX } else { filter.limit };
     request.page_size = room.min(PAGE) as u32;
+
     let owner = if request.customer.is_some() { "journey" } else { "customer" };
     let mut table =
         Table::new(&["time", owner, "to", "message", "result"].map(|name| (name, Align::Left)));
+
     let fetch =
         |page_token| client.messages(v1::ListMessagesRequest { page_token, ..request.clone() });
     let mut pager = Pager::reading();
@@ -89,6 +91,7 @@ async fn list(
                 output.line(&to_json(message));
                 continue;
             }
+
             let names = [&message.subject, &message.template, &message.channel];
             table.row([
                 show::time(message.sent_at.or(Some(message.created_at))),
@@ -102,6 +105,7 @@ async fn list(
             ]);
         }
     }
+
     if !table.is_empty() {
         output.data(table);
     } else if !output.json() {

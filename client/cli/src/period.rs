@@ -30,13 +30,13 @@ impl FromStr for TimeArg {
         }
         // The parser for dates also accepts a time of day, and discards it.
         let is_date = text.bytes().all(|b| b.is_ascii_digit() || b == b'-');
-        let parsed = match is_date {
-            true => text.parse().map(TimeArg::Day),
+        let parsed = if is_date {
+            text.parse().map(TimeArg::Day)
+        } else if text.contains('[') {
             // The parser for local times would discard a zone such as `[Europe/Paris]`.
-            false if text.contains('[') => text.parse().map(TimeArg::Exact),
-            false => {
-                (text.parse().map(TimeArg::Exact)).or_else(|_| text.parse().map(TimeArg::Local))
-            }
+            text.parse().map(TimeArg::Exact)
+        } else {
+            text.parse().map(TimeArg::Exact).or_else(|_| text.parse().map(TimeArg::Local))
         };
         parsed.map_err(|_| {
             format!(

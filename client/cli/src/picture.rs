@@ -67,6 +67,7 @@ pub(super) async fn run(
             }
             output.talk(format_args!("picture saved; use it as ![Description](picture:{name})"));
         }
+
         PictureCommand::List => {
             let pictures = client.pictures().await.map_err(CliError::reading)?;
             if output.json() {
@@ -87,6 +88,7 @@ pub(super) async fn run(
                 output.data(table);
             }
         }
+
         PictureCommand::Delete(NamedArgs { name, actor }) => {
             if !client.delete_picture(&name, actor.name()).await? {
                 return Err(CliError::no(format!("there is no picture {name:?}")));

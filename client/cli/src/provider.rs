@@ -113,6 +113,7 @@ pub(super) async fn run(
             let saved = client.put_login_provider(provider).await?;
             describe(&saved, output);
         }
+
         ProviderCommand::List => {
             let providers = client.login_providers().await.map_err(CliError::reading)?;
             if output.json() {
@@ -129,12 +130,14 @@ pub(super) async fn run(
                 output.data(table);
             }
         }
+
         ProviderCommand::Show { name } => {
             let providers = client.login_providers().await.map_err(CliError::reading)?;
             let found = providers.iter().find(|provider| provider.name == name);
             describe(found.ok_or_else(|| missing(&name))?, output);
         }
         ProviderCommand::Test { name } => return test_login::run(&client, &name, output).await,
+
         ProviderCommand::Delete { name } => {
             if !client.delete_login_provider(&name).await? {
                 return Err(missing(&name));

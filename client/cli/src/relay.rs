@@ -78,6 +78,7 @@ pub(super) async fn run(
                 public_url: args.public_url.unwrap_or(old.public_url),
                 tracking: args.tracking.unwrap_or(old.tracking),
             };
+
             let is_kept = status.has_password && new.relay == old.relay && new.user == old.user;
             let mut password = String::new();
             if args.password || !(new.user.is_empty() || is_kept) {
@@ -101,6 +102,7 @@ pub(super) async fn run(
             return Ok(Exit::Done);
         }
     };
+
     let warning = email::printable(&status.exposure_warning);
     print(status, output);
     if !warning.is_empty() {
@@ -127,6 +129,7 @@ fn print(status: EmailSetupStatus, output: &mut Output) {
             "tracking": settings.tracking,
         }));
     }
+
     for (name, value) in [
         ("source", source),
         ("relay", settings.relay.as_str()),

@@ -107,40 +107,35 @@ impl Report {
                 end: *end,
             }
         });
-        let outcomes = tally.outcomes.iter();
-        let flows = tally.flows.iter();
+        let outcomes = tally.outcomes.iter().map(|((status, outcome, stage), count)| Outcome {
+            status: status.word().to_owned(),
+            outcome: outcome.clone(),
+            stage: stage.clone(),
+            count: *count,
+        });
+        let flows = tally.flows.iter().map(|((from, to), count)| {
+            let ways = tally
+                .ways
+                .get(&(from.clone(), to.clone()))
+                .into_iter()
+                .flatten()
+                .map(|(place, count)| Way {
+                    place: place.clone(),
+                    by_hand: place.is_empty(),
+                    count: *count,
+                })
+                .collect();
+            Flow { from: from.clone(), to: to.clone(), count: *count, ways }
+        });
+
         Report {
             journey: journey.to_owned(),
             started: tally.started,
             active: tally.active(),
             moves: tally.moves(),
             stages: stages.collect(),
-            outcomes: outcomes
-                .map(|((status, outcome, stage), count)| Outcome {
-                    status: status.word().to_owned(),
-                    outcome: outcome.clone(),
-                    stage: stage.clone(),
-                    count: *count,
-                })
-                .collect(),
-            flows: flows
-                .map(|((from, to), count)| Flow {
-                    from: from.clone(),
-                    to: to.clone(),
-                    count: *count,
-                    ways: tally
-                        .ways
-                        .get(&(from.clone(), to.clone()))
-                        .into_iter()
-                        .flatten()
-                        .map(|(place, count)| Way {
-                            place: place.clone(),
-                            by_hand: place.is_empty(),
-                            count: *count,
-                        })
-                        .collect(),
-                })
-                .collect(),
+            outcomes: outcomes.collect(),
+            flows: flows.collect(),
             overrides: tally.overrides,
             incidents: tally.incidents,
             ..Report::default()
@@ -264,6 +259,7 @@ impl Report {
             .collect();
         let messages: Vec<Value> = self.messages.iter().map(messages::message_json).collect();
         let entry_caps: Vec<Value> = self.entry_caps.iter().map(messages::cap_json).collect();
+
         json!({
             "journey": self.journey, "started": self.started, "active": self.active, "moves": self.moves,
             "stages": stages, "outcomes": outcomes, "flows": flows, "overrides": self.overrides,
@@ -312,6 +308,7 @@ impl Report {
         for cap in &self.entry_caps {
             text.push_str(&format!("\n{}", messages::cap_text(cap)));
         }
+
         let mut columns = vec![
             ("stage", Align::Left),
             ("here", Align::Right),
@@ -343,6 +340,7 @@ impl Report {
             stages.row(cells);
         }
         text.push_str(&format!("\n\n{stages}"));
+
         if !self.outcomes.is_empty() {
             let mut outcomes = Table::new(&[
                 ("ended", Align::Left),
@@ -409,6 +407,7 @@ mod tests {
             }],
             ..Default::default()
         };
+
         let report = Report::of_wire(answer, 1);
         assert_eq!(
             report.text(),

@@ -93,14 +93,15 @@ pub(super) async fn run(
                 output.talk(format_args!("secret {name} saved; it is used by {users}"));
             }
         }
+
         SecretCommand::List(owner) => {
             let listed = client.secrets(owner.scope()).await;
             list(&listed.map_err(CliError::reading)?, output);
         }
+
         SecretCommand::Remove { secret, force } => {
             let NamedArgs { name, owner, actor } = secret;
-            let removed = client.remove_secret(owner.scope(), &name, force, actor.name());
-            if !removed.await? {
+            if !client.remove_secret(owner.scope(), &name, force, actor.name()).await? {
                 return Err(CliError::no(format!("there is no secret {name:?}")));
             }
             if output.json() {
@@ -109,6 +110,7 @@ pub(super) async fn run(
                 output.talk(format_args!("secret {name} removed"));
             }
         }
+
         SecretCommand::CreateKey(RekeyArgs { actor }) => {
             let file = client.create_secrets_key(actor.name()).await?;
             if output.json() {
@@ -118,6 +120,7 @@ pub(super) async fn run(
                 "the key is in {file} on the server; keep a copy, because backups omit it and nodes that join need it"
             ));
         }
+
         SecretCommand::Rekey(RekeyArgs { actor }) => {
             let done = client.rekey_secrets(actor.name()).await?;
             let key = &done.key_id;

@@ -86,6 +86,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
+
     match command {
         SendingCommand::Status(scope) => {
             let status = client.sending_status(scope.get(), true).await;
@@ -143,6 +144,7 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
             "the workspace has no pause of its own; run `sojourn sending pause` first"
         })
     })?;
+
     let question = format!("Permanently discard {}?", waiting(&before));
     if !args.yes && output.confirm(&question) != Some(true) {
         return Err(CliError::no(format!(
@@ -150,6 +152,7 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
             waiting(&before)
         )));
     }
+
     let actor = args.change.actor.name();
     let mut status = client.discard_messages(pause, journey, actor).await?;
     let is_running = |pause: &SendingPause| pause.discard.as_ref().is_some_and(|d| !d.finished);
@@ -157,6 +160,7 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
         tokio::time::sleep(POLL).await;
         status = client.sending_status(scope.get(), false).await?;
     }
+
     let after = client.sending_status(scope.get(), true).await?;
     print_remaining(&after, output);
     Ok(())

@@ -164,8 +164,8 @@ pub(super) fn cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
     use v1::timeline_entry::cause::Cause as C;
     match cause.and_then(|c| c.cause.as_ref()) {
         Some(C::Signal(signal)) => {
-            let trace = TraceParent::parse(&signal.traceparent);
-            let trace = trace.map_or_else(String::new, |trace| format!(" (traceparent {trace})"));
+            let trace = TraceParent::parse(&signal.traceparent)
+                .map_or_else(String::new, |trace| format!(" (traceparent {trace})"));
             format!("signal {} {}{trace}", signal.r#type, signal.id)
         }
         Some(C::Timer(timer)) => format!("timer {}", timer.place),
@@ -184,6 +184,7 @@ pub(super) fn event(event: &v1::Event) -> String {
         Some(by) => format!(" by {} ({})", by.actor, by.reason),
         None => String::new(),
     };
+
     match &event.what {
         Some(W::Started(e)) => {
             format!("started in {} (version {}, run {})", e.stage, e.version, e.run)

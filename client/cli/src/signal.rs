@@ -91,6 +91,7 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     if let Some(time) = args.time {
         signal = signal.time(time.resolve(&TimeZone::UTC));
     }
+
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;
     match client.send(signal).await.map_err(|e| not_sent(&id, e))? {

@@ -17,6 +17,7 @@ use sojourn_journey::data::signal as theirs;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::event::EventKind;
+use sojourn_journey::language::compiled::Compiled;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::reports::tally::{Durations, Tally};
 use sojourn_journey::testing::simulate::Simulation;
@@ -24,6 +25,7 @@ use sojourn_sdk::Signal;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use types::Types;
 
 /// `sojourn simulate JOURNEY… --input FILE`.
@@ -62,27 +64,7 @@ pub(super) fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let mapping = args.mapping.settings()?;
-    let mut compiled = Vec::new();
-    let mut bad = Vec::new();
-    for path in &args.journeys {
-        match journey::compile(path, output)? {
-            Some(mut journey) => {
-                // Set the workspace, so that splits assign customers to the same groups as on a
-                // server.
-                if let Some(journey) = std::sync::Arc::get_mut(&mut journey) {
-                    journey.workspace.clone_from(&global.workspace);
-                }
-                compiled.push(journey);
-            }
-            None => bad.push(path.display().to_string()),
-        }
-    }
-    if !bad.is_empty() {
-        return Err(CliError::no(format!(
-            "{}: it has errors, so nothing was simulated",
-            bad.join(", ")
-        )));
-    }
+    let compiled = compile_journeys(args, &global.workspace, output)?;
     let audiences = journey::audiences::read_all(&args.audience, output)?;
     let tally: RefCell<Tally<Durations>> = RefCell::default();
     let incidents: RefCell<Incidents> = RefCell::default();
@@ -95,6 +77,7 @@ pub(super) fn run(
     simulation
         .check_audiences()
         .map_err(|why| CliError::usage(format!("{why}; pass its file with --audience FILE")))?;
+
     // Customers compete for the places under an entry cap, so they cannot be simulated one at a
     // time.
     let together = compiled.iter().flat_map(|journey| &journey.entry).any(|rule| rule.is_capped());
@@ -107,6 +90,7 @@ pub(super) fn run(
         return Err(CliError::usage("--until is before the time of the last signal"));
     }
     let end = until.or(latest).map(Time);
+
     if let Some(settings) = identity {
         simulation.link_identifiers(settings);
     }
@@ -118,6 +102,7 @@ pub(super) fn run(
             incidents.borrow_mut().add(journey, place, message);
         }
     });
+
     let named = compiled
         .iter()
         .flat_map(|journey| journey.listens.union(&journey.happened).cloned())
@@ -128,11 +113,13 @@ pub(super) fn run(
     while let Some(next) = rows.next_row().map_err(|e| CliError::no(e.to_string()))? {
         customers.take(next);
     }
+
     let Counted { types, summary, actions, troubles, members } = customers.end();
     let members_of = |name: &String| members.get(name).copied().unwrap_or(0);
     for trouble in &troubles {
         output.talk(format_args!("warning: {trouble}"));
     }
+
     // If no signal has a time, the clock stays at its start.
     let clock = end.or((summary.rows() > summary.failures()).then_some(Time::default()));
     let incidents = incidents.into_inner();
@@ -145,6 +132,7 @@ pub(super) fn run(
             Report::of_tally(&journey.name, &stages, &tally.total("", &journey.name, 0))
         })
         .collect();
+
     if output.json() {
         let mut value = summary.json();
         value["reports"] = reports.iter().map(Report::json).collect();
@@ -170,9 +158,41 @@ pub(super) fn run(
             show::count(actions as u64)
         ));
     }
+
     types.tell(output);
     incidents.tell(output);
     Ok(if summary.failures() > 0 || !troubles.is_empty() { Exit::No } else { Exit::Done })
+}
+
+/// Reports the problems of every journey, and fails if any has an error.
+fn compile_journeys(
+    args: &SimulateArgs,
+    workspace: &str,
+    output: &mut Output,
+) -> Result<Vec<Arc<Compiled>>, CliError> {
+    let mut compiled = Vec::new();
+    let mut invalid = Vec::new();
+    for path in &args.journeys {
+        match journey::compile(path, output)? {
+            Some(mut journey) => {
+                // Set the workspace, so that splits assign customers to the same groups as on a
+                // server.
+                if let Some(journey) = Arc::get_mut(&mut journey) {
+                    workspace.clone_into(&mut journey.workspace);
+                }
+                compiled.push(journey);
+            }
+            None => invalid.push(path.display().to_string()),
+        }
+    }
+
+    if !invalid.is_empty() {
+        return Err(CliError::no(format!(
+            "{}: it has errors, so nothing was simulated",
+            invalid.join(", ")
+        )));
+    }
+    Ok(compiled)
 }
 
 fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
@@ -201,6 +221,7 @@ fn read(
     let mut spool = if people.is_some() { Spool::new(false) } else { sorted() };
     let mut all = 0;
     let mut without = 0;
+
     let mut mapping = mapping.clone();
     let consent = args.consent.read(&mut mapping, &args.input)?;
     mapping.survey(&args.input);
@@ -217,6 +238,7 @@ fn read(
             }
             spool.push(file, &row).map_err(|e| failed(&e))?;
         }
+
         if reader.are_rows_alike() && args.input.len() > 1 {
             output.talk(format_args!(
                 "warning: {}: the rows have neither ids nor times, so the same row in two files counts twice; if a column has \
@@ -231,6 +253,7 @@ fn read(
     for note in consent.notes() {
         output.talk(format_args!("note: {note}"));
     }
+
     if let Some(people) = people {
         let unsorted = std::mem::replace(&mut spool, sorted().linked(Some(people.into())));
         unsorted
@@ -238,12 +261,14 @@ fn read(
             .and_then(|rows| rows.pour_into(&mut spool))
             .map_err(|e| CliError::no(e.to_string()))?;
     }
+
     if let Some(note) = spool.course().note() {
         output.talk(format_args!("warning: {note}"));
     }
     if let Some(text) = timeless(all, without) {
         output.talk(format_args!("warning: {text}"));
     }
+
     let latest = spool.latest();
     let rows = spool.rows().map_err(|e| CliError::no(e.to_string()))?;
     Ok((rows, latest))
@@ -284,6 +309,7 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
             Err(e) => Err(wrong(column, e)),
         }
     };
+
     Ok(theirs::Signal {
         id: wire.id.clone(),
         source: wire.source.clone(),

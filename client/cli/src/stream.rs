@@ -126,6 +126,7 @@ pub(super) async fn run(
             (changed.await?, "rewound")
         }
     };
+
     for warning in &changed.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
@@ -185,6 +186,7 @@ fn list(streams: &[EventStreamInfo], output: &mut Output) {
     if streams.is_empty() {
         return output.talk("no event streams; create one with `sojourn stream put`");
     }
+
     let mut table = Table::new(&[
         ("name", Align::Left),
         ("endpoint", Align::Left),
@@ -213,6 +215,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(info));
     }
+
     let stream = settings(info);
     let [error, gap] = problems(info);
     let or_all = |names: &[String]| match names {
@@ -224,6 +227,7 @@ fn describe(info: &EventStreamInfo, output: &mut Output) {
         let count = show::count(info.erased);
         format!("{count} not sent, because their customers were erased")
     });
+
     let lines = [
         ("stream", Some(stream.name.clone())),
         ("state", Some(state(info).to_owned())),

@@ -159,6 +159,7 @@ pub(super) async fn run(
             }
             Ok(totals.report("argument", output))
         }
+
         SuppressionCommand::Remove(args) => {
             let address = &args.address;
             let actor = args.actor.name();
@@ -174,6 +175,7 @@ pub(super) async fn run(
                     args.address
                 )));
             }
+
             if output.json() {
                 output.value(&json!({ "removed": removed }));
             }
@@ -193,6 +195,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
     options.reason = args.reason.into();
     options.sheet = args.sheet;
     options.consent = args.consent.answers()?;
+
     let mut file = SuppressionFile::open(&args.file, &options).map_err(unreadable)?;
     file.check_consent()
         .map_err(|why| CliError::usage(format!("{path}: nothing was imported: {why}")))?;
@@ -203,6 +206,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
         };
         file.set_topics(topics.into_iter().map(|choice| choice.topic));
     }
+
     let mut totals = Totals::new(output);
     while let Some(batch) = file.next_batch(BATCH).map_err(unreadable)? {
         let added = totals.add(client, batch.entries, batch.rejected, args.actor.name()).await;
@@ -216,6 +220,7 @@ async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Resul
             error
         })?;
     }
+
     for note in file.notes() {
         output.talk(note);
     }
@@ -291,6 +296,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         ..Default::default()
     };
     let page = client.suppressions(request).await.map_err(CliError::reading)?;
+
     if output.json() {
         for entry in &page.suppressions {
             output.line(&json::suppression(entry));
@@ -317,6 +323,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         }
         output.data(table);
     }
+
     if !page.next_page_token.is_empty() {
         output
             .talk("there are more entries: narrow the search, or use `sojourn suppression export`");
@@ -333,6 +340,7 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
             ..Default::default()
         })
     };
+
     let mut lines = Vec::new();
     let mut columns = 0;
     let mut pager = Pager::reading();

@@ -116,6 +116,7 @@ pub(super) async fn run(
             }
             return Ok(Exit::Done);
         }
+
         TaskCommand::Claim(args) => {
             let command = args.task.command();
             let to = match args.to {
@@ -125,10 +126,12 @@ pub(super) async fn run(
             client.claim_task(&args.task.id, &to, &command).await?;
             format!("the task is assigned to {to}")
         }
+
         TaskCommand::Release(args) => {
             client.claim_task(&args.id, "", &args.command()).await?;
             "the task is unassigned".to_owned()
         }
+
         TaskCommand::Complete(args) => {
             let text = args.result.unwrap_or_else(|| "null".to_owned());
             let result = serde_json::from_str(&text).unwrap_or(Value::String(text));
@@ -140,6 +143,7 @@ pub(super) async fn run(
                 show_preview(&preview.await.map_err(CliError::reading)?, output);
                 return Ok(Exit::Done);
             }
+
             let done = client.complete_task(&args.task.id, result, &command).await?;
             let execution = done.execution.unwrap_or_default();
             format!(
@@ -150,6 +154,7 @@ pub(super) async fn run(
             )
         }
     };
+
     output.talk(confirmation);
     Ok(Exit::Done)
 }
@@ -184,6 +189,7 @@ fn list(tasks: &[Task], output: &mut Output) {
         output.value(&tasks.iter().map(to_json).collect());
         return;
     }
+
     let mut table = Table::new(&[
         ("due", Align::Left),
         ("queue", Align::Left),
@@ -210,6 +216,7 @@ fn list(tasks: &[Task], output: &mut Output) {
             task.id.clone(),
         ]);
     }
+
     if table.is_empty() {
         output.talk("no open tasks");
     } else {

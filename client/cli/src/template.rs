@@ -164,37 +164,8 @@ pub(super) async fn run(
             }
             email::warn(&saved.warnings, output);
         }
-        TemplateCommand::List => {
-            let client = global.client().await?;
-            let templates = client.templates().await.map_err(CliError::reading)?;
-            if output.json() {
-                output.value(&templates.iter().map(to_json).collect());
-            } else if templates.is_empty() {
-                output.talk("no templates; create one with `sojourn template put NAME FILE`");
-            } else {
-                let mut table = Table::new(&[
-                    ("name", Align::Left),
-                    ("saved", Align::Left),
-                    ("by", Align::Left),
-                    ("subject", Align::Left),
-                    ("used by", Align::Left),
-                ]);
-                for template in templates {
-                    if let Some(warning) = template.warnings.first().filter(|_| template.outdated) {
-                        email::warn(&[format!("{}: {warning}", template.name)], output);
-                    }
-                    let used_by = users(&template).join(", ");
-                    table.row([
-                        template.name,
-                        show::time(Some(template.saved_at)),
-                        template.actor,
-                        if template.is_layout { "(layout)".to_owned() } else { template.subject },
-                        used_by,
-                    ]);
-                }
-                output.data(table);
-            }
-        }
+
+        TemplateCommand::List => list_templates(global, output).await?,
         TemplateCommand::Show(args) => {
             let client = global.client().await?;
             let found = client
@@ -216,6 +187,7 @@ pub(super) async fn run(
         TemplateCommand::Preview(args) => return preview(*args, global, output).await,
         TemplateCommand::History(args) => return history::list(args, global, output).await,
         TemplateCommand::Restore(args) => return history::restore(args, global, output).await,
+
         TemplateCommand::Test(args) => {
             let request = args.render.request()?;
             let client = global.client().await?;
@@ -232,6 +204,7 @@ pub(super) async fn run(
                 email::warn(&sent.warnings, output);
             }
         }
+
         TemplateCommand::Delete(args) => {
             let client = global.client().await?;
             if !client
@@ -245,6 +218,37 @@ pub(super) async fn run(
         }
     }
     Ok(Exit::Done)
+}
+
+async fn list_templates(global: &GlobalOpts, output: &mut Output) -> Result<(), CliError> {
+    let client = global.client().await?;
+    let templates = client.templates().await.map_err(CliError::reading)?;
+    if output.json() {
+        output.value(&templates.iter().map(to_json).collect());
+        return Ok(());
+    }
+    if templates.is_empty() {
+        output.talk("no templates; create one with `sojourn template put NAME FILE`");
+        return Ok(());
+    }
+
+    let columns = ["name", "saved", "by", "subject", "used by"];
+    let mut table = Table::new(&columns.map(|title| (title, Align::Left)));
+    for template in templates {
+        if let Some(warning) = template.warnings.first().filter(|_| template.outdated) {
+            email::warn(&[format!("{}: {warning}", template.name)], output);
+        }
+        let used_by = users(&template).join(", ");
+        table.row([
+            template.name,
+            show::time(Some(template.saved_at)),
+            template.actor,
+            if template.is_layout { "(layout)".to_owned() } else { template.subject },
+            used_by,
+        ]);
+    }
+    output.data(table);
+    Ok(())
 }
 
 async fn preview(

@@ -62,11 +62,13 @@ pub(super) async fn run(
                 output.data(table);
             }
         }
+
         TitleCommand::Put(args) => {
             let titles = [(args.kind.clone(), args.title.clone())];
             client.put_titles(titles, false, args.actor.name()).await?;
             output.talk(format_args!("{} is called {:?}", args.kind, args.title));
         }
+
         TitleCommand::Delete(args) => {
             let titles = [(args.kind.clone(), String::new())];
             if client.put_titles(titles, false, args.actor.name()).await? == 0 {

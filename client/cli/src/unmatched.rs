@@ -38,6 +38,7 @@ pub(super) async fn run(
         kind: args.kind,
         page_size: Some(u32::try_from(limit.min(1_000)).unwrap_or(1_000)),
     };
+
     let mut table = Table::new(&[
         ("occurred", Align::Left),
         ("type", Align::Left),
@@ -49,6 +50,7 @@ pub(super) async fn run(
     let mut shown = 0;
     let mut more = false;
     let mut no_match = Vec::new();
+
     let filter = &filter;
     let client = &client;
     let fetch = |token: String| async move {
@@ -85,6 +87,7 @@ pub(super) async fn run(
             break;
         }
     }
+
     if output.json() {
         for sample in &no_match {
             output.line(&json::no_match(sample));
@@ -97,6 +100,7 @@ pub(super) async fn run(
     if more {
         output.talk(format!("there may be more than {limit}; --limit 0 shows all"));
     }
+
     if !no_match.is_empty() && !output.json() {
         output.talk(format!(
             "signals that concerned no execution (no_match), the newest {}:",

@@ -133,6 +133,7 @@ pub(super) async fn run(
         UserCommand::ForgotPassword { email } => {
             login::forgot_password(&email, global, output).await?
         }
+
         UserCommand::Invite { email, grant, name, link } => {
             let request = InviteRequest {
                 workspace: grant.workspace(global).to_owned(),
@@ -155,6 +156,7 @@ pub(super) async fn run(
             let response = client.reset_password(place.name(global), &person, link).await?;
             return report_link(response, output);
         }
+
         UserCommand::List(place) => {
             let people = global.client().await?.people(place.name(global)).await;
             list(&people.map_err(CliError::reading)?, output);
@@ -172,6 +174,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
     let person = person.unwrap_or_default();
     let email = &person.email;
     let until = show::time(person.link_expires_at);
+
     if !email_error.is_empty() {
         let text = format!("the email was not sent: {email_error}");
         if link.is_empty() {
@@ -181,6 +184,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
         }
         output.talk(format_args!("warning: {text}"));
     }
+
     if output.json() {
         let link = (!link.is_empty()).then_some(link);
         output.value(&json!({ "person": to_json(&person), "link": link, "emailed": emailed, "needs_acceptance": needs_acceptance }));

@@ -74,6 +74,7 @@ pub(super) async fn run(
                 output.data(table);
             }
         }
+
         ViewCommand::Put(args) => {
             let expected = if args.replace {
                 let views = client.views().await.map_err(CliError::reading)?;
@@ -97,6 +98,7 @@ pub(super) async fn run(
                 output.talk(format_args!("view {} saved", args.name));
             }
         }
+
         ViewCommand::Delete(args) => {
             if !client.delete_view(&args.name, args.actor.name()).await? {
                 return Err(CliError::no(format!("there is no view {:?}", args.name)));

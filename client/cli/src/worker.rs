@@ -76,11 +76,13 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         .kill_on_drop(true)
         .spawn()
         .map_err(wrong)?;
+
     if let Some(mut input) = child.stdin.take() {
         // The program may exit without reading its input.
         let _ = input.write_all(&call.data).await;
     }
     let ended = child.wait_with_output().await.map_err(wrong)?;
+
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
     if !ended.status.success() {
         let printed: String = text(&ended.stderr).chars().take(ERROR_MOST).collect();

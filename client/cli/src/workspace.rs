@@ -133,7 +133,8 @@ impl SettingsArgs {
             (&mut company.website, self.website),
         ] {
             if let Some(new) = new {
-                (*field, company_changed) = (new, true);
+                *field = new;
+                company_changed = true;
             }
         }
         let allowed_origins = (!self.allow_origin.is_empty())
@@ -216,6 +217,7 @@ pub(super) async fn run(
             let found = client.get_workspace(args.or_current(global)).await;
             print::details(found.map_err(CliError::reading)?, output);
         }
+
         WorkspaceCommand::Create(args) => {
             let settings = WorkspaceSettings {
                 sandbox: args.sandbox.then_some(true),
@@ -239,6 +241,7 @@ pub(super) async fn run(
             print::changed(&restored.await?, "restored", output);
         }
         WorkspaceCommand::Restrict(args) => restrict::run(&client, args, global, output).await?,
+
         WorkspaceCommand::Quota(args) => {
             let name = args.name.or_current(global);
             let unchanged = SetQuotasRequest {
@@ -257,6 +260,7 @@ pub(super) async fn run(
             if request != unchanged {
                 client.set_quotas(request).await?;
             }
+
             let found = client.get_workspace(name).await;
             print::quotas(&found.map_err(CliError::reading)?, output);
         }
@@ -270,8 +274,8 @@ async fn update(
     global: &GlobalOpts,
 ) -> Result<Workspace, CliError> {
     let name = args.name.or_current(global);
-    let current = client.get_workspace(name).await.map_err(CliError::reading)?.workspace;
-    let mut current = current.unwrap_or_default();
+    let mut current =
+        client.get_workspace(name).await.map_err(CliError::reading)?.workspace.unwrap_or_default();
     for origin in &args.remove_origin {
         let allowed = &mut current.allowed_origins;
         let is_it = |one: &String| one.eq_ignore_ascii_case(origin.trim_end_matches('/'));
@@ -282,6 +286,7 @@ async fn update(
         };
         allowed.remove(place);
     }
+
     let origins = current.allowed_origins.clone();
     let mut settings = args.settings.change(current);
     if !args.remove_origin.is_empty() {
@@ -292,8 +297,8 @@ async fn update(
             "nothing to change: give at least one option, such as --title",
         ));
     }
-    let updated = client.update_workspace(name, settings, args.actor.name());
-    Ok(updated.await?)
+
+    Ok(client.update_workspace(name, settings, args.actor.name()).await?)
 }
 
 async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Result<(), CliError> {
@@ -314,6 +319,7 @@ async fn delete(client: &Client, args: &DeleteArgs, output: &mut Output) -> Resu
             }
         }
     }
+
     let deleted = client.delete_workspace(name, args.erase_now, args.actor.name()).await?;
     let result = if args.erase_now {
         "deleted; its customers are being erased".to_owned()

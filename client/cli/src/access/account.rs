@@ -102,6 +102,7 @@ pub(crate) async fn run(
             list(&client.accounts().await.map_err(CliError::reading)?, output);
         }
         AccountCommand::Show { name } => print(&find(&client, name).await?, output),
+
         AccountCommand::Create(settings) => {
             if settings.profiles.is_empty() {
                 return Err(CliError::usage(
@@ -112,22 +113,26 @@ pub(crate) async fn run(
             let created = client.create_account(account, settings.account.actor.name());
             saved(&client, created.await?, "created", output).await;
         }
+
         AccountCommand::Update(settings) => {
             let account = settings.apply(find(&client, &settings.account.name).await?);
             let updated = client.put_account(account, settings.account.actor.name());
             saved(&client, updated.await?, "updated", output).await;
         }
+
         AccountCommand::Disable(named) | AccountCommand::Enable(named) => {
             let disabled = matches!(args.command, AccountCommand::Disable(_));
             let account = ServiceAccount { disabled, ..find(&client, &named.name).await? };
             let response = client.put_account(account, named.actor.name()).await?;
             saved(&client, response, if disabled { "disabled" } else { "enabled" }, output).await;
         }
+
         AccountCommand::Delete(named) => {
             let response = client.delete_account(&named.name, named.actor.name()).await?;
             if !response.deleted {
                 return Err(missing(&client, &named.name));
             }
+
             if output.json() {
                 let nodes = &response.unconfirmed_nodes;
                 output.value(&json!({ "deleted": true, "unconfirmed_nodes": nodes }));
@@ -136,6 +141,7 @@ pub(crate) async fn run(
             warn_unconfirmed(&client, &response.unconfirmed_nodes, output).await;
         }
     }
+
     Ok(Exit::Done)
 }
 

@@ -56,11 +56,13 @@ pub(crate) async fn run(
 ) -> Result<Exit, CliError> {
     let client = args.place.client(global).await?;
     let missing = |name: &str| CliError::no(format!("there is no profile {name:?}"));
+
     match args.command {
         ProfileCommand::List => {
             let all = client.profiles().await.map_err(CliError::reading)?;
             list(&all.profiles, output);
         }
+
         ProfileCommand::Show { name } => {
             let mut all = client.profiles().await.map_err(CliError::reading)?;
             let profile = all
@@ -76,10 +78,12 @@ pub(crate) async fn run(
                 permissions(&all.permissions, output);
             }
         }
+
         ProfileCommand::Permissions => {
             let all = client.profiles().await.map_err(CliError::reading)?;
             permissions(&all.permissions, output);
         }
+
         ProfileCommand::Put { name, permissions, description, actor } => {
             let profile = Profile {
                 name,
@@ -93,6 +97,7 @@ pub(crate) async fn run(
             }
             output.talk(format_args!("profile {} saved", saved.name));
         }
+
         ProfileCommand::Delete { name, actor } => {
             if !client.delete_profile(&name, actor.name()).await? {
                 return Err(missing(&name));
@@ -103,6 +108,7 @@ pub(crate) async fn run(
             output.talk(format_args!("profile {name} deleted"));
         }
     }
+
     Ok(Exit::Done)
 }
 

@@ -115,12 +115,14 @@ pub(crate) async fn run(
         }
         return Ok(Exit::Done);
     }
+
     let client = args.place.client(global).await?;
     match args.command {
         TokenCommand::List { account } => {
             let tokens = client.tokens(account.as_deref()).await;
             list(&tokens.map_err(CliError::reading)?, output);
         }
+
         TokenCommand::New(new) => {
             let scope = TokenScope {
                 permissions: new.permissions,
@@ -134,6 +136,7 @@ pub(crate) async fn run(
                 client.create_token(&account, &name, scope, lifetime, new.actor.name()).await?;
             reveal(&created.token.unwrap_or_default(), &created.secret, output);
         }
+
         TokenCommand::Rotate { id, overlap, expires, actor } => {
             let lifetime = expires.unwrap_or_default();
             let rotated = client.rotate_token(&id, overlap, lifetime, actor.name()).await?;
@@ -141,6 +144,7 @@ pub(crate) async fn run(
             let until = time_or_never(rotated.old.and_then(|old| old.expires_at));
             output.talk(format_args!("the old token {id} is valid until {until}"));
         }
+
         TokenCommand::Revoke { id, actor } => {
             let response = client.revoke_token(&id, actor.name()).await?;
             if !response.revoked {
@@ -149,6 +153,7 @@ pub(crate) async fn run(
                     client.workspace()
                 )));
             }
+
             if output.json() {
                 let nodes = &response.unconfirmed_nodes;
                 output.value(&json!({ "revoked": true, "unconfirmed_nodes": nodes }));
@@ -157,6 +162,7 @@ pub(crate) async fn run(
             warn_unconfirmed(&client, &response.unconfirmed_nodes, output).await;
         }
     }
+
     Ok(Exit::Done)
 }
 
@@ -184,6 +190,7 @@ fn list(tokens: &[ApiToken], output: &mut Output) {
     if tokens.is_empty() {
         return output.talk("no tokens; create one with `sojourn token new ACCOUNT`");
     }
+
     let mut table = columns(&[
         "id",
         "account",

@@ -145,6 +145,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
     let defaults = response.defaults.clone().unwrap_or_default();
     let fire = own.fire_after_seconds.or(defaults.fire_after_seconds);
     let resolve = own.resolve_after_seconds.or(defaults.resolve_after_seconds);
+
     if output.json() {
         let signals = response.signals.iter().map(|signal| {
             json!({
@@ -160,6 +161,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
             "signals": signals.collect::<Value>(), "revision": own.revision,
         }));
     }
+
     let mut rules = table(["kind", "subject", "threshold", "period", "state"]);
     for default in &defaults.rules {
         let (general, specific): (Vec<_>, Vec<_>) = own
@@ -170,6 +172,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
         let mut all = general.first().map_or(default, |rule| *rule).clone();
         all.threshold = set(all.threshold).unwrap_or(default.threshold);
         all.period_seconds = set(all.period_seconds).unwrap_or(default.period_seconds);
+
         for rule in [&all].into_iter().chain(specific) {
             let is_general = rule.subject.is_empty();
             let is_learned = is_general && rule.kind() == AlertKind::Silence;
@@ -183,6 +186,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
             ]);
         }
     }
+
     let recipients: Vec<_> = own.recipients.iter().map(recipient).collect();
     output.data(format_args!(
         "{rules}\n\nAlerts fire after {} and resolve after {}.\nRecipients: {}",
@@ -190,6 +194,7 @@ pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
         span(resolve.unwrap_or(0).into()),
         if recipients.is_empty() { "none".to_owned() } else { recipients.join(", ") },
     ));
+
     let mut signals = table(["signal type", "last seen", "allowed silence"]);
     for signal in &response.signals {
         let period = match (signal.period_seconds, signal.learned) {

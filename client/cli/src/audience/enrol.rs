@@ -56,9 +56,11 @@ pub(super) async fn run(
                 None => CliError::reading(error),
             }
         })?;
+
     if let Some(started) = &response.batch {
         return batch::started(client, started, response.duplicate, args.wait, output).await;
     }
+
     let counts = response.reach.unwrap_or_default();
     if output.json() {
         output.value(&reach::to_json(&counts));

@@ -23,6 +23,7 @@ pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Re
         check(file, &page.problems, output)?;
         add(&mut total, page);
     }
+
     if total.errors > 0 {
         output.talk(format_args!(
             "warning: the condition failed for {} of the customers, who are not members; for example: {}",
@@ -38,6 +39,7 @@ pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Re
             total.unreadable_in
         ));
     }
+
     let samples: Vec<String> = total.samples.iter().map(print::key).collect();
     if output.json() {
         output.value(&json!({
@@ -47,6 +49,7 @@ pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Re
         }));
         return Ok(());
     }
+
     output.data(format_args!(
         "members: {} of {} customers\nunknown: {}\nadded:   {}\nremoved: {}",
         count(total.members),

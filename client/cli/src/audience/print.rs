@@ -114,6 +114,7 @@ pub(super) fn why(why: &v1::WhyAudienceResponse, output: &mut Output) {
         }));
         return;
     }
+
     output.data(&why.summary);
     for part in &why.parts {
         let state = match part.state() {

@@ -34,7 +34,9 @@ pub(super) async fn run(
             hashes.insert((row.shard, row.number), (row.hash, row.expires));
         }
     });
-    if let (true, Ok(verified)) = (online, &result)
+
+    if online
+        && let Ok(verified) = &result
         && let Some(difference) = compare(&global.client().await?, verified, hashes).await?
     {
         result = Err(difference);
@@ -45,6 +47,7 @@ pub(super) async fn run(
         }
         CliError::no(format!("{name} failed verification: {why}"))
     })?;
+
     let rows = verified.rows;
     let exported_at = verified.header.exported_at;
     if output.json() {
@@ -72,6 +75,7 @@ async fn compare(
     mut hashes: Hashes,
 ) -> Result<Option<String>, CliError> {
     let settled = file.header.exported_at.as_microsecond() - COMMIT_MICROS;
+
     let fetch = |page_token| {
         client.audit(v1::ListAuditRequest {
             workspace: file.header.workspace.clone(),
@@ -97,6 +101,7 @@ async fn compare(
             }
         }
     }
+
     let now = Timestamp::now().as_microsecond();
     let extra = hashes.into_iter().find(|(_, (_, expires))| *expires > now);
     Ok(extra.map(|((shard, number), _)| {

@@ -92,10 +92,12 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
         0 => String::new(),
         count => format!("{count} named"),
     };
+
     let versions: Vec<String> = filter.versions.iter().map(u32::to_string).collect();
     let batches: Vec<String> = filter.batches.iter().map(u64::to_string).collect();
     let statuses: Vec<&str> = filter.statuses.iter().map(|s| show::status(*s)).collect();
     let moved = filter.moved.iter().map(|m| format!("{}:{}", m.from, m.to));
+
     let mut parts = vec![
         ("journey", filter.journeys.join(", ")),
         ("version", versions.join(", ")),
@@ -130,6 +132,7 @@ fn to_json(batch: &v1::Batch) -> Value {
         let outcome = outcome(one.outcome());
         json!({ "outcome": outcome, "reason": one.reason, "count": one.count })
     };
+
     json!({
         "number": batch.number,
         "state": state(batch),
@@ -158,9 +161,11 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(batch));
     }
+
     let number = batch.number.to_string();
     let mut table = Table::new(&[("batch", Align::Left), (&number, Align::Left)]);
     let mut row = |name: &str, value: String| table.row([name.to_owned(), value]);
+
     row("state", state(batch));
     if !batch.note.is_empty() {
         row("note", batch.note.clone());
@@ -180,6 +185,7 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
     if batch.ended_at.is_some() {
         row("ended", show::time(batch.ended_at));
     }
+
     if let Some(total) = batch.total {
         let counts = batch.counts.unwrap_or_default();
         row("executions", show::count(total));
@@ -193,12 +199,12 @@ pub(super) fn batch(batch: &v1::Batch, output: &mut Output) {
             if count > 0 {
                 row(name, show::count(count));
             }
-            let reasons = batch.reasons.iter();
-            for one in reasons.filter(|one| outcome(one.outcome()) == name) {
+            for one in batch.reasons.iter().filter(|one| outcome(one.outcome()) == name) {
                 row("", format!("{}: {}", show::count(one.count), one.reason));
             }
         }
     }
+
     output.data(table);
 }
 
@@ -212,6 +218,7 @@ pub(super) fn list(batches: &[v1::Batch], output: &mut Output) {
     if batches.is_empty() {
         return output.talk("no batches");
     }
+
     let mut table = Table::new(&[
         ("batch", Align::Right),
         ("state", Align::Left),
@@ -254,6 +261,7 @@ pub(super) fn preview(preview: &v1::PreviewBatchResponse, rate: u32, output: &mu
             "missing_shards": preview.missing_shards,
         }));
     }
+
     let mut table = Table::new(&[
         ("journey", Align::Left),
         ("stage", Align::Left),
@@ -266,6 +274,7 @@ pub(super) fn preview(preview: &v1::PreviewBatchResponse, rate: u32, output: &mu
     if !table.is_empty() {
         output.data(table);
     }
+
     let at_least = if preview.at_least { "at least " } else { "" };
     let seconds = preview.count.div_ceil(rate.into());
     output.data(match preview.count {

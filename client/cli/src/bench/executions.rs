@@ -20,6 +20,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let client = global.client().await?;
     prepare(&client, output).await?;
+
     let memory = |pid: Option<u32>| pid.map(measure::memory).transpose();
     let before = memory(args.server_pid)?;
     let run = run_id();
@@ -32,6 +33,7 @@ pub(super) async fn run(
                 bar.set_style(style);
             }
         });
+
     let began = Instant::now();
     let mut senders: JoinSet<Result<u64, CliError>> = JoinSet::new();
     for place in 0..args.connections {
@@ -42,6 +44,7 @@ pub(super) async fn run(
         let bar = bar.clone();
         senders.spawn(async move { start(&client, &args, &run, place, bar.as_ref()).await });
     }
+
     let mut started = 0;
     while let Some(sender) = senders.join_next().await {
         started +=
@@ -51,6 +54,7 @@ pub(super) async fn run(
     if let Some(bar) = bar {
         bar.finish_and_clear();
     }
+
     if !args.idle.is_zero() {
         output.talk(format_args!("leaving the server idle for {} s", args.idle.as_secs()));
         tokio::time::sleep(args.idle).await;
@@ -63,6 +67,7 @@ pub(super) async fn run(
         }
         _ => None,
     };
+
     if output.json() {
         output.value(&json!({
             "started": started, "asked": args.count, "seconds": seconds, "per_second": rate,
@@ -74,7 +79,10 @@ pub(super) async fn run(
             show::count(started),
             show::decimal(rate, 0)
         ));
-        if let (Some(before), Some(after), Some(each)) = (before, after, each) {
+        if let Some(before) = before
+            && let Some(after) = after
+            && let Some(each) = each
+        {
             let mib = |bytes: u64| show::decimal(bytes as f64 / f64::from(1 << 20), 1);
             output.data(format_args!(
                 "server memory: {} MiB before, {} MiB after, {} bytes per execution",
@@ -99,6 +107,7 @@ async fn start(
     let mut started = 0;
     let data = data(args.data_bytes);
     let mut numbers = (place..args.count).step_by(args.connections);
+
     loop {
         while pending.len() < AHEAD {
             let Some(number) = numbers.next() else { break };
@@ -109,6 +118,7 @@ async fn start(
                 .data_bytes(data.clone());
             pending.push_back(client.enqueue(signal).await?);
         }
+
         let Some(answer) = pending.pop_front() else {
             return Ok(started);
         };

@@ -162,6 +162,7 @@ impl Connections {
     async fn calls(&self, load: &Load) -> Run {
         let begin = Instant::now() + load.warm_up;
         let end = begin + load.measured;
+
         let mut clients = JoinSet::new();
         let shares = Arc::new(self.shares(load));
         for slot in 0..load.in_flight {
@@ -174,6 +175,7 @@ impl Connections {
             let load = load.clone();
             let target = self.target;
             let ids = self.next_id.clone();
+
             clients.spawn(async move {
                 let mut run = Run::new();
                 let mut turn = Turn::new(slot, load.in_flight, load.customers);
@@ -196,6 +198,7 @@ impl Connections {
                 }
             });
         }
+
         gather(clients, load.measured).await
     }
 
@@ -206,6 +209,7 @@ impl Connections {
         let first = Instant::now();
         let begin = first + load.warm_up;
         let end = begin + load.measured;
+
         // Calls return only their latency, because creating and merging a `Run`'s histogram costs
         // more than the call.
         let mut calls: JoinSet<Option<Result<Duration, String>>> = JoinSet::new();
@@ -217,6 +221,7 @@ impl Connections {
             Ok(None) => {}
             Err(e) => all.failed(format!("a call failed: {e}")),
         };
+
         let mut sent = 0_u64;
         loop {
             let intended = first + Duration::from_secs_f64(sent as f64 / rate as f64);
@@ -229,6 +234,7 @@ impl Connections {
             let Ok(permit) = room.clone().acquire_owned().await else {
                 break;
             };
+
             let number = usize::try_from(sent).unwrap_or(usize::MAX);
             let customer = number % load.customers;
             let (_, channels) = &self.nodes[shares.node[customer]];
@@ -245,10 +251,12 @@ impl Connections {
                 })
             });
             sent += 1;
+
             while let Some(done) = calls.try_join_next() {
                 count(&mut all, done);
             }
         }
+
         while let Some(done) = calls.join_next().await {
             count(&mut all, done);
         }
@@ -260,6 +268,7 @@ impl Connections {
     async fn streams(&self, load: &Load) -> Run {
         let shares = self.shares(load);
         let customers: Vec<Arc<Vec<usize>>> = shares.customers.into_iter().map(Arc::new).collect();
+
         // Interleave the nodes' connections, so that even a low concurrency reaches every node.
         let mut places: Vec<(usize, Channel)> = Vec::new();
         for round in 0.. {
@@ -277,6 +286,7 @@ impl Connections {
         }
         places.truncate(load.in_flight);
         let count = places.len();
+
         // Returns the indexes of the streams and virtual clients that share a node's customers.
         let of_node = |node: usize| {
             let streams: Vec<usize> = places
@@ -289,6 +299,7 @@ impl Connections {
                 (0..load.in_flight).filter(|slot| streams.contains(&(slot % count))).collect();
             (streams, slots)
         };
+
         let mut running = JoinSet::new();
         for (place, (node, channel)) in places.iter().enumerate() {
             let (of_streams, of_slots) = of_node(*node);
@@ -305,6 +316,7 @@ impl Connections {
                 step: of_slots.len(),
                 customers: customers[*node].clone(),
             };
+
             running.spawn(async move {
                 let done = match rate {
                     None => stream.closed().await,
@@ -388,6 +400,7 @@ mod tests {
         let connections = Connections::open(Target::Echo, &format!("http://{address}"), 2)
             .await
             .expect("the echo is there");
+
         for (stream, open) in [(false, None), (true, None), (false, Some(400)), (true, Some(400))] {
             let load = Load {
                 workspace: "default".to_owned(),
@@ -409,6 +422,7 @@ mod tests {
             }
         }
         server.abort();
+
         let load = Load {
             workspace: "default".to_owned(),
             run: "r".to_owned(),

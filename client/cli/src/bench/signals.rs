@@ -33,6 +33,7 @@ pub(super) async fn run(
         (None, true) => None,
         (None, false) => Some(Child::start().await?),
     };
+
     let measured = Duration::from_secs(args.seconds);
     let load = Load {
         workspace: global.workspace.clone(),
@@ -53,6 +54,7 @@ pub(super) async fn run(
         }
         None => None,
     };
+
     let mut all = Vec::new();
     let counts: Vec<Option<usize>> = match args.open {
         Some(_) => vec![None],
@@ -78,9 +80,11 @@ pub(super) async fn run(
                 last(&server_runs)
             ));
         }
+
         let echo = (!echo_runs.is_empty()).then(|| Rounds::of(echo_runs));
         all.push(Measured { in_flight, echo, server: Rounds::of(server_runs) });
     }
+
     let errors: u64 = all.iter().map(|m| m.server.all.errors).sum();
     if output.json() {
         output.value(&as_json(args, &all));
@@ -107,7 +111,9 @@ async fn one(connections: &Connections, load: &Load, pid: Option<u32>) -> Result
     let cpu = |pid: Option<u32>| pid.map(measure::cpu).transpose();
     let before = cpu(pid)?;
     let mut run = connections.run(load).await;
-    if let (Some(before), Some(after)) = (before, cpu(pid)?) {
+    if let Some(after) = cpu(pid)?
+        && let Some(before) = before
+    {
         // The response count excludes the warm-up, so scale the CPU time to match.
         let share = load.measured.as_secs_f64() / (load.measured + load.warm_up).as_secs_f64();
         run.cpu = Some((after - before) * share);
@@ -129,6 +135,7 @@ async fn start_customers(
             .customer("bench_id", load::customer(&load.run, number));
         pending.push_back(client.enqueue(signal).await?);
     }
+
     for answer in pending {
         match answer.await? {
             Outcome::Done(receipt) if receipt.first_word() == "started" => {}
@@ -159,6 +166,7 @@ fn table(all: &[Measured]) -> String {
         ("CPU s per 10,000", Align::Right),
         ("errors", Align::Right),
     ]);
+
     for measured in all {
         for (name, rounds) in [("echo", measured.echo.as_ref()), ("server", Some(&measured.server))]
         {
@@ -173,6 +181,7 @@ fn table(all: &[Measured]) -> String {
                 .map(|echo| rounds.rate / echo.rate);
             let optional =
                 |x: Option<f64>| x.map_or_else(|| "-".to_owned(), |x| show::decimal(x, 3));
+
             table.row([
                 named(measured.in_flight),
                 name.to_owned(),

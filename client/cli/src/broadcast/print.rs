@@ -63,12 +63,14 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     if output.json() {
         return output.value(&to_json(broadcast));
     }
+
     let mut table = Table::new(&[("broadcast", Align::Left), (&broadcast.name, Align::Left)]);
     let mut row = |name: &str, value: String| {
         if !value.is_empty() {
             table.row([name.to_owned(), value]);
         }
     };
+
     let content = broadcast.content.clone().unwrap_or_default();
     let zone = &broadcast.time_zone;
     let ceiling = show::count(broadcast.at_most);
@@ -89,6 +91,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     if broadcast.ended_at.is_some() {
         row("end", show::time(broadcast.ended_at));
     }
+
     if let Some(listed) = broadcast.listed {
         let counts = broadcast.counts.unwrap_or_default();
         let skipped = match counts.time_passed {
@@ -110,6 +113,7 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("bounced later", show::count(counts.bounced_later));
         row("complained", show::count(counts.complained));
     }
+
     output.data(table);
 }
 
@@ -123,6 +127,7 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
     if broadcasts.is_empty() {
         return output.talk("no broadcasts");
     }
+
     let mut table = Table::new(&[
         ("broadcast", Align::Left),
         ("state", Align::Left),
@@ -134,6 +139,7 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
         ("clicked", Align::Right),
         ("unsubscribed", Align::Right),
     ]);
+
     for broadcast in broadcasts {
         let counts = broadcast.counts.unwrap_or_default();
         // A broadcast has no counts before it starts, or if a restore has lost them.

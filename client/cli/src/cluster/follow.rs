@@ -51,6 +51,7 @@ impl Follower<'_> {
 pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let mut follower = Follower::new(client);
     let mut last: Option<v1::ClusterStatus> = None;
+
     loop {
         let now = follower.next(output).await?;
         match &last {
@@ -88,6 +89,7 @@ pub(super) async fn change(
         output.data(&id);
         output.talk(text::change(&begun));
     }
+
     let mut follower = Follower::new(client);
     let mut change = begun;
     let mut shown = text::progress(&change);
@@ -115,12 +117,14 @@ pub(super) async fn change(
             }
             _ => continue,
         };
+
         let progress = text::progress(&change);
         if progress != shown && !output.json() {
             output.talk(&progress);
         }
         shown = progress;
     }
+
     if output.json() {
         output.value(&serde_json::json!({ "change": json::change(&change) }));
     }

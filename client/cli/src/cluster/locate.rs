@@ -70,6 +70,7 @@ pub(super) async fn run(
             (None, None)
         }
     };
+
     let hash = match (&key, &args.subject) {
         (Some(key), _) | (None, Subject::Customer(key)) => {
             place(client.workspace(), &key.name, &key.value)
@@ -83,6 +84,7 @@ pub(super) async fn run(
         .ok_or_else(|| CliError::no("the cluster has no shards yet; run `sojourn cluster init`"))?;
     // The voters are unknown while none of them responds.
     let replicas = if shard.voters.is_empty() { &shard.layout } else { &shard.voters };
+
     if output.json() {
         output.value(&serde_json::json!({
             "customer": crate::json::identifier(key.map(|key| key.wire()).as_ref()), "exists": exists,
@@ -91,6 +93,7 @@ pub(super) async fn run(
         }));
         return Ok(());
     }
+
     let names = NodeNames::of(&status);
     let node = |id: &u64| {
         let mut nodes = status.nodes.iter().filter_map(|node| node.info.as_ref());
@@ -99,6 +102,7 @@ pub(super) async fn run(
             None => text::node_or(&names, *id, "none"),
         }
     };
+
     if let Some(key) = key {
         output.data(format_args!("customer  {key}"));
     }

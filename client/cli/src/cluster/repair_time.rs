@@ -33,6 +33,7 @@ pub(super) async fn run(
         .filter(|shard| shard.time_ahead_us > 0)
         .map(|shard| shard.shard)
         .collect();
+
     if !args.yes && !ahead.is_empty() {
         // If the nodes' clocks are slow, healthy shards appear to be ahead, and repairing them
         // would fire their timers early. So confirm the cluster's time first.
@@ -44,6 +45,7 @@ pub(super) async fn run(
             )));
         }
     }
+
     loop {
         let remaining = client.cluster_repair_time().await?.remaining_shards;
         let Some(shards) = listed("shard", &remaining) else {
@@ -52,6 +54,7 @@ pub(super) async fn run(
         output.talk(format_args!("waiting for {shards}"));
         tokio::time::sleep(PAUSE).await;
     }
+
     match listed("shard", &ahead) {
         _ if output.json() => output.value(&serde_json::json!({ "repaired_shards": ahead })),
         Some(shards) => output.talk(format_args!("repaired the time of {shards}")),

@@ -75,6 +75,7 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
     if shard.replicas_differ {
         troubles.push("replicas differ".to_owned());
     }
+
     let set = |nodes: &[u64]| -> BTreeSet<u64> { nodes.iter().copied().collect() };
     let layout = set(&shard.layout);
     let voters = set(&shard.voters);
@@ -85,6 +86,7 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
             list(&shard.layout)
         ));
     }
+
     // Use the current voters, or the planned ones if those are unknown.
     let counted = if voters.is_empty() { &layout } else { &voters };
     let mut missing = Vec::new();
@@ -107,6 +109,7 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
             None => missing.push(format!("{label} does not report a replica")),
         }
     }
+
     if !missing.is_empty() {
         troubles.push(format!(
             "under-replicated, {} of {} ({})",
@@ -130,6 +133,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
         list(&status.catalog_voters),
         nodes(status, false)
     );
+
     let mut table = Table::new(&[("shard", Align::Right), ("trouble", Align::Left)]);
     let mut troubled = 0;
     for shard in &status.shards {
@@ -148,6 +152,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
             status.shards.len()
         ));
     }
+
     text.push_str(&super::health::lines(status));
     if let Some(under_way) = status.change.as_ref().filter(|c| !c.id.is_empty()) {
         text.push_str(&format!("\n\n{}", change(under_way)));
@@ -177,6 +182,7 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
         ]);
     }
     columns.push(("reachable", Align::Left));
+
     let mut table = Table::new(&columns);
     for node in &status.nodes {
         let info = node.info.clone().unwrap_or_default();
@@ -194,6 +200,7 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
             node.replicas.to_string(),
             clock,
         ];
+
         if full {
             row.extend([
                 dash(&info.grpc),
@@ -252,6 +259,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
         ("history", Align::Left),
         ("trouble", Align::Left),
     ]);
+
     for shard in &status.shards {
         let head = vec![
             shard.shard.to_string(),
@@ -268,6 +276,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
             table.row(row);
             continue;
         }
+
         for (place, replica) in shard.replicas.iter().enumerate() {
             let mut row = if place == 0 { head.clone() } else { vec![String::new(); head.len()] };
             let whole = if replica.history_whole { "whole" } else { "behind" };
@@ -320,6 +329,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     if !change.reason.is_empty() {
         text.push_str(&format!(": {}", change.reason));
     }
+
     let times = if change.ended_at == 0 {
         format!("begun {}", second(change.begun_at))
     } else {
@@ -329,6 +339,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     if !change.note.is_empty() {
         text.push_str(&format!("\n  {}", change.note));
     }
+
     for step in &change.steps {
         text.push_str(&format!("\n  {}", self::step(step)));
         if step.since != 0 {
@@ -365,6 +376,7 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
     if plan.layout == 0 && plan.moves.is_empty() {
         return format!("nothing to do, as {} sees it", names.node(plan.node));
     }
+
     let mut moves = Table::new(&[
         ("shard", Align::Right),
         ("gets", Align::Left),
@@ -374,6 +386,7 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
     for m in &plan.moves {
         moves.row([m.shard.to_string(), list(&m.add), list(&m.remove), list(&m.voters)]);
     }
+
     let mut loads = Table::new(&[
         ("node", Align::Right),
         ("name", Align::Left),
@@ -398,6 +411,7 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
             after.replicas.to_string(),
         ]);
     }
+
     let mut text = format!(
         "moves to layout {}, in this order, as {} sees it: {}",
         plan.layout,
@@ -436,6 +450,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
         ("name", Align::Left),
         ("hash", Align::Left),
     ]);
+
     for shard in &answer.shards {
         let head = [
             shard.shard.to_string(),
@@ -446,6 +461,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
             table.row(head.into_iter().chain(["-"; 3].map(str::to_owned)));
             continue;
         }
+
         for (place, replica) in shard.replicas.iter().enumerate() {
             let first = if place == 0 { head.clone() } else { Default::default() };
             let hash = if replica.hash.is_empty() {
@@ -491,6 +507,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
     let names = NodeNames::of(new);
     let old_names = NodeNames::of(old);
     let mut lines = Vec::new();
+
     if old.catalog_owner != new.catalog_owner {
         lines.push(format!(
             "the catalog is owned by {}",
@@ -503,6 +520,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
     if old.layout != new.layout {
         lines.push(format!("layout {}", new.layout));
     }
+
     let id = |n: &v1::NodeStatus| n.info.as_ref().map_or(0, |i| i.id);
     let state = |n: &v1::NodeStatus| n.info.as_ref().map_or(0, |i| i.state);
     for node in &new.nodes {
@@ -521,6 +539,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
             lines.push(format!("{} is no longer in the catalog", old_names.node(id(node))));
         }
     }
+
     for shard in &new.shards {
         let before = old.shards.iter().find(|s| s.shard == shard.shard);
         let number = shard.shard;
@@ -532,6 +551,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
                 shard.term
             ));
         }
+
         let now = replica_troubles(new, shard);
         let was = before.map_or_else(Vec::new, |s| replica_troubles(old, s));
         if now != was {
@@ -542,6 +562,7 @@ pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> V
             }
         }
     }
+
     if let Some(change) = new.change.as_ref().filter(|c| !c.id.is_empty()) {
         let line = format!("change {} {}", change.id, progress(change));
         let before = old.change.as_ref();

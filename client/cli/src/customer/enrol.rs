@@ -87,8 +87,12 @@ pub(super) async fn run(
     args: &EnrolArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let data = args.data.as_deref().map(args::object).transpose();
-    let data = data.map_err(|why| CliError::usage(format!("--data: {why}")))?;
+    let data = args
+        .data
+        .as_deref()
+        .map(args::object)
+        .transpose()
+        .map_err(|why| CliError::usage(format!("--data: {why}")))?;
     let mut request = v1::EnrolRequest {
         journey: args.journey.clone(),
         r#type: args.kind.clone().unwrap_or_default(),
@@ -97,6 +101,7 @@ pub(super) async fn run(
         again: args.again,
         ..v1::EnrolRequest::default()
     };
+
     let file = read(client, args, output).await?;
     for field in &file.journey_fields {
         let is_column = |c: &v1::AudienceColumn| c.role() == ColumnRole::Data && c.name == *field;
@@ -107,6 +112,7 @@ pub(super) async fn run(
             ));
         }
     }
+
     let mut summary = pass(client, &request, &file.rows).await?;
     summary.opt_outs = record_opt_outs(client, &file.rows, true).await?;
     if !args.dry_run && summary.enrolled + summary.opt_outs > 0 {
@@ -118,11 +124,13 @@ pub(super) async fn run(
                 None => return Err(CliError::usage("nobody was enrolled; add --yes to confirm")),
             }
         }
+
         request.dry_run = false;
         let opt_outs = record_opt_outs(client, &file.rows, false).await?;
         summary = pass(client, &request, &file.rows).await?;
         summary.opt_outs = opt_outs;
     }
+
     if output.json() {
         output.value(&summary.to_json(args.dry_run, &file.columns));
     } else {
@@ -131,6 +139,7 @@ pub(super) async fn run(
             output.data(summary.rejected_table());
         }
     }
+
     if summary.unfinished > 0 {
         let text = "the server could not process everyone; it is safe to run the command again";
         return Err(CliError::new(Exit::Unknown, text));
@@ -166,12 +175,15 @@ async fn read(
         || args.sheet.is_some()
         || args.column.iter().any(|flag| flag.ends_with(":date") && flag.matches(':').count() > 1)
     {
-        let checked = client.require_feature(
-            Feature::CustomerImport,
-            "use --record-opt-outs, --sheet or the format date",
-        );
-        checked.await.map_err(CliError::reading)?;
+        client
+            .require_feature(
+                Feature::CustomerImport,
+                "use --record-opt-outs, --sheet or the format date",
+            )
+            .await
+            .map_err(CliError::reading)?;
     }
+
     let path = args.file.display();
     let mut bytes = Vec::new();
     std::fs::File::open(&args.file)
@@ -191,15 +203,18 @@ async fn read(
     if args.record_opt_outs {
         request.set_purpose(ListPurpose::EnrolAndOptOut);
     }
+
     let proposal = client.read_audience(request.clone()).await;
     request.columns = proposal.map_err(CliError::reading)?.columns;
     request.page_size = 0;
     columns::assign_all(&mut request.columns, &args.column)?;
+
     let mut file = client.read_audience(request.clone()).await.map_err(CliError::reading)?;
     output.talk(columns::table(&file.columns, &file.consent_columns));
     for note in &file.notes {
         output.talk(format_args!("note: {note}"));
     }
+
     if file.consent_columns.iter().any(|column| !column.question.is_empty()) {
         return Err(CliError::usage(format!("{path}: nobody was enrolled: {}", file.problem)));
     }
@@ -216,6 +231,7 @@ async fn read(
             "this server does not support --consent; upgrade it, or remove those rows from the file",
         ));
     }
+
     while file.rows.len() < file.total as usize {
         request.offset = file.rows.len() as u32;
         let page = client.read_audience(request.clone()).await;
@@ -239,6 +255,7 @@ async fn pass(
         }
         let (batch, rest) = rows.split_at(count);
         rows = rest;
+
         let request = v1::EnrolRequest {
             members: batch.iter().filter_map(|row| row.member.clone()).collect(),
             ..request.clone()
@@ -253,6 +270,7 @@ async fn pass(
             }
             error
         })?;
+
         let mut results = response.results.into_iter();
         for row in batch {
             let result = row.member.as_ref().and_then(|_| results.next());

@@ -90,11 +90,13 @@ pub(super) async fn run(
             "--rejected would overwrite the file being imported; choose another name",
         ));
     }
+
     client
         .require_feature(Feature::CustomerImport, "import customers")
         .await
         .map_err(CliError::reading)?;
     let list = Arc::new(open(client, args, output).await?);
+
     let mut is_preview = args.dry_run || !args.yes;
     let mut summary = pass(client, &list, args, is_preview, output).await?;
     if is_preview && !args.dry_run && summary.has_changes() {
@@ -108,6 +110,7 @@ pub(super) async fn run(
         }
         summary = pass(client, &list, args, false, output).await?;
     }
+
     if output.json() {
         let mut value = summary.to_json(args.dry_run, &list.columns);
         let consent = list.file.consent_columns();
@@ -130,18 +133,23 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
         attributes: names.attributes.into_iter().collect(),
         ..ColumnHints::default()
     };
+
     let path = args.file.display().to_string();
     let mut options = ListOptions::default();
-    (options.purpose, options.name) = (ListPurpose::Import, path.clone());
-    (options.date_order, options.decimal_comma) = (args.date_order, args.decimal_comma);
+    options.purpose = ListPurpose::Import;
+    options.name = path.clone();
+    options.date_order = args.date_order;
+    options.decimal_comma = args.decimal_comma;
     options.encoding = args.encoding.clone().unwrap_or_default();
     options.sheet.clone_from(&args.sheet);
     options.consent = args.consent.answers()?;
+
     let progress =
         Progress::new(output.terminal() && !output.json(), "reading", None, Arc::default());
     let file = AudienceFile::open(&args.file, options);
     progress.end();
     let file = file.map_err(|why| CliError::no(format!("{path} cannot be read: {why}")))?;
+
     let mut columns = file.propose(&hints);
     columns::assign_all(&mut columns, &args.column)?;
     let consent = file.consent_columns();
@@ -149,6 +157,7 @@ async fn open(client: &Client, args: &ImportArgs, output: &mut Output) -> Result
     for note in file.notes(&columns, &hints) {
         output.talk(format_args!("note: {note}"));
     }
+
     let zone = args.time_zone.clone().unwrap_or_default();
     file.check(&columns, &zone).map_err(|why| {
         let has_question = consent.iter().any(|column| !column.question.is_empty());
@@ -188,6 +197,7 @@ async fn pass(
     let total = list.file.row_count() as u64;
     let mut progress =
         Progress::new(output.terminal() && !output.json(), label, Some(total), done.clone());
+
     let (sender, batches) = mpsc::channel(1);
     let list = list.clone();
     let reader = tokio::task::spawn_blocking(move || read(&list, &sender));
@@ -197,6 +207,7 @@ async fn pass(
         );
         (rows, submit(client, &customers, dry_run).await)
     });
+
     let mut responses = requests.buffered(REQUESTS);
     while let Some((rows, results)) = responses.next().await {
         let mut results = results.inspect_err(|_| progress.end())?.into_iter();
@@ -208,6 +219,7 @@ async fn pass(
         }
     }
     progress.end();
+
     let read = reader.await.unwrap_or_else(|error| Err(error.to_string()));
     read.map_err(|why| {
         CliError::no(format!(
@@ -232,6 +244,7 @@ pub(super) async fn submit(
         }
         error
     };
+
     let mut results = vec![v1::ImportResult::default(); customers.len()];
     let mut waiting = Vec::from_iter(0..customers.len());
     let mut progressed = Instant::now();
@@ -245,6 +258,7 @@ pub(super) async fn submit(
             result.suppressed.append(&mut results[*index].suppressed);
             results[*index] = result;
         }
+
         waiting.retain(|index| results[*index].status() == ImportStatus::Retry);
         if waiting.len() < count {
             progressed = Instant::now();

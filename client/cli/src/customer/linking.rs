@@ -120,10 +120,12 @@ pub(super) async fn merge(
             .await
             .map_err(|error| failed(error, &command))?
     };
+
     if output.json() {
         output.value(&merge_json(&merged, args.dry_run));
         return Ok(());
     }
+
     output.data(super::text(&merged.customer.unwrap_or_default()));
     for choice in &merged.attributes {
         let kept = show::value(choice.kept.as_ref());
@@ -139,6 +141,7 @@ pub(super) async fn merge(
         let ends = &run.ends;
         output.talk(format_args!("{journey}: {ends} ends as merged; {why}"));
     }
+
     if !merged.left_out.is_empty() {
         let names = merged.left_out.join(", ");
         output.talk(format_args!("warning: there is no room for {names}"));

@@ -58,13 +58,16 @@ pub(super) async fn run(
     if args.count {
         return count(client, search, output).await;
     }
+
     let columns = ["customer", "name", "journeys", "matches"];
     let columns = &columns[..if search.is_empty() { 3 } else { 4 }];
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
+
     let mut room = if args.limit == 0 { usize::MAX } else { args.limit };
     if room > PAGE {
         client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
     }
+
     let attributes = output.json();
     let fetch = |page_token: String, room: usize| {
         client.customer_page(ListCustomersRequest {
@@ -94,6 +97,7 @@ pub(super) async fn run(
                 }));
                 continue;
             }
+
             let matches = customer.matches.iter().map(|(name, value)| format!("{name}={value}"));
             table.row([
                 super::identifiers(&customer.identifiers),
@@ -103,6 +107,7 @@ pub(super) async fn run(
             ]);
         }
     }
+
     if !table.is_empty() {
         output.data(table);
     } else if !output.json() {

@@ -129,11 +129,13 @@ pub(super) async fn erase(
         let path = args.list.file.clone().unwrap_or_default();
         return file::erase(client, args, &path, output).await;
     };
+
     let found = client.find_records(customer, args.scope.scope()).await;
     if args.dry_run {
         records::preview(&found.map_err(CliError::reading)?, output);
         return Ok(());
     }
+
     // If the search fails, the server can still erase the customer by their key, and the receipt
     // says what is missing.
     let question = match &found {
@@ -147,17 +149,20 @@ pub(super) async fn erase(
     if !args.yes && output.confirm(&question) == Some(false) {
         return Err(CliError::no("nothing was erased"));
     }
+
     let mut command = Command::new(args.actor.name(), args.reason.as_deref().unwrap_or_default());
     if let Some(id) = &args.command_id {
         command.id.clone_from(id);
     }
     let mut options = EraseOptions::default();
-    (options.now, options.allow_unknown) = (args.now, args.allow_unknown);
+    options.now = args.now;
+    options.allow_unknown = args.allow_unknown;
     options.scope = args.scope.scope();
     let erasure = client
         .erase_records(customer, &found.search_token, &command, options)
         .await
         .map_err(|error| super::linking::failed(error, &command))?;
+
     print(&erasure, &[], output);
     if !output.json() && records::has_others(&erasure.records) {
         output.data(records::text(&erasure.records, ["included", "kept"]));
@@ -188,14 +193,17 @@ pub(super) async fn show(
             tokio::time::sleep(POLL).await;
         }
     }
+
     if let Some(reason) = &args.confirm {
         let actor = args.actor.name();
         let forget = args.forget_locations;
         client.confirm_erasure(&args.id, actor, reason, forget).await?;
     }
+
     let found = client.erasure(&args.id, args.verify.as_ref()).await.map_err(CliError::reading)?;
     let erasure = found.erasure.unwrap_or_default();
     print(&erasure, &found.searches, output);
+
     if found.searches.iter().any(|search| search.remains > 0) {
         return Err(CliError::no("some nodes still have data of this customer"));
     }
@@ -215,6 +223,7 @@ pub(super) async fn list(
 ) -> Result<(), CliError> {
     let columns = ["receipt", "state", "requested", "by", "reason"];
     let mut table = Table::new(&columns.map(|column| (column, Align::Left)));
+
     let mut room = Some(args.limit).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
     let fetch = |token: String, room: usize| async move {
         client.erasures(room.min(PAGE) as u32, &token).await
@@ -234,6 +243,7 @@ pub(super) async fn list(
             table.row([erasure.id, state, at, erasure.actor, erasure.reason]);
         }
     }
+
     if !table.is_empty() {
         output.data(table);
     } else if !output.json() {
@@ -293,6 +303,7 @@ fn to_json(erasure: &v1::Erasure) -> Value {
         .backup_locations
         .iter()
         .map(|l| json!({ "place": l.place, "recorded_at": json::time(l.recorded_at) }));
+
     json!({
         "id": erasure.id,
         "workspace": erasure.workspace,
@@ -326,16 +337,16 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{label:<12}{value}");
     };
+
     line("receipt", erasure.id.clone());
     line("state", state(erasure).replace('_', " "));
     let requested = show::time(Some(erasure.requested_at));
     line("requested", format!("{requested} by {}: {}", erasure.actor, erasure.reason));
+
     if erasure.pseudonym.is_empty() {
         line("customers", format!("all of workspace {}", erasure.workspace));
     } else {
-        let identifiers = erasure.identifiers;
-        let executions = erasure.executions;
-        let signals = erasure.signals;
+        let v1::Erasure { identifiers, executions, signals, .. } = erasure;
         if erasure.inactive_before.is_some() {
             let count = erasure.customers;
             let since = show::time(erasure.inactive_before);
@@ -353,6 +364,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
             line(label, show::time(at));
         }
     }
+
     for node in &erasure.nodes {
         let status = match (node.purged_at, node.problem.as_str()) {
             (at @ Some(_), _) => format!("purged {}", show::time(at)),
@@ -362,6 +374,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
         };
         line(&node_label(node.node, &node.name), status);
     }
+
     for location in &erasure.backup_locations {
         let status = match location.recorded_at {
             Some(_) => "restores omit the customer",
@@ -377,6 +390,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
         let destinations = erasure.destinations.join(", ");
         line("sent to", format!("{destinations}; erase the customer there too"));
     }
+
     for step in &erasure.todo {
         line(if erasure.confirmed.is_some() { "done" } else { "to do" }, step.clone());
     }
@@ -386,6 +400,7 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
     for note in &erasure.notes {
         line("note", note.clone());
     }
+
     for search in searches {
         let purged = erasure.nodes.iter().find(|node| node.node == search.node);
         let node = node_label(search.node, purged.map_or("", |node| &node.name));

@@ -165,6 +165,7 @@ async fn confirmation(
     if (1..=args.days).contains(&current.days) && !current.paused {
         return Ok(String::new());
     }
+
     let preview = subject.dry_run(client, args.days, output).await?;
     let question = match subject {
         Subject::Customers => {
@@ -189,6 +190,7 @@ async fn preview_history(
 ) -> Result<PreviewRetentionResponse, CliError> {
     let preview = client.preview_history_retention(days).await.map_err(CliError::reading)?;
     let counts = preview.counts.and_then(|counts| counts.history).unwrap_or_default();
+
     if output.json() {
         output.value(&json!({
             "days": days,
@@ -201,6 +203,7 @@ async fn preview_history(
         }));
         return Ok(preview);
     }
+
     let mut lines = vec![
         format!("would delete history from before {}", show::time(Some(preview.recorded_before))),
         format!("customer records  {}", count(counts.records)),
@@ -219,6 +222,7 @@ async fn preview_customers(
 ) -> Result<PreviewRetentionResponse, CliError> {
     let preview = client.preview_retention(days).await.map_err(CliError::reading)?;
     let counts = preview.counts.unwrap_or_default();
+
     if output.json() {
         let examples = preview.examples.iter().map(|one| {
             json!({ "key": json::identifier(one.key.as_ref()), "active_at": json::time(Some(one.active_at)) })
@@ -235,6 +239,7 @@ async fn preview_customers(
         }));
         return Ok(preview);
     }
+
     let since = show::time(Some(preview.inactive_before));
     let mut lines = vec![
         format!("would erase  {} with no activity since {since}", count(counts.inactive)),
@@ -278,6 +283,7 @@ fn policy_text(subject: Subject, policy: &RetentionPolicy) -> String {
             show::time(policy.set_at)
         ),
     };
+
     if policy.paused {
         text += "\npaused    by a restore; once senders have caught up, set the period again";
     }

@@ -17,6 +17,7 @@ pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
         output.talk("no dashboards; create one with `sojourn dashboard put FILE`");
         return;
     }
+
     let columns = ["name", "title", "saved", "by", "next email"];
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
     let mut failures = Vec::new();
@@ -30,12 +31,14 @@ pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
             dashboard.actor.clone(),
             next.unwrap_or_default(),
         ]);
+
         let failed = schedule
             .into_iter()
             .flat_map(|one| &one.deliveries)
             .filter(|delivery| !delivery.error.is_empty());
         failures.extend(failed.map(|one| format!("{}: {}", dashboard.name, outcome(one))));
     }
+
     output.data(table);
     email::warn(&failures, output);
 }
@@ -111,6 +114,7 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
             "{dropped} older events are not counted: nodes of earlier releases read only 4,096 per customer"
         ));
     }
+
     if output.json() {
         output.value(&json!({
             "title": result.title,
@@ -123,37 +127,46 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
         }));
         return;
     }
+
     let title = email::printable(&result.title);
     let period = &result.period;
     output.data(format_args!("{title}: {period} ({})", result.time_zone));
     for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
-        let values = filter.selected.iter();
-        let values = Vec::from_iter(values.map(|value| non_empty(value).unwrap_or("not set")));
+        let values: Vec<_> =
+            filter.selected.iter().map(|value| non_empty(value).unwrap_or("not set")).collect();
         let line = format!("{}: {}", filter.title, values.join(", "));
         output.data(email::printable(&line));
     }
+
     for card in &result.cards {
-        output.data(format_args!("\n{}", email::printable(&card.title)));
-        if !card.error.is_empty() {
-            output.talk(format_args!("error: {}", email::printable(&card.error)));
-            continue;
-        }
-        output.data(email::printable(&format!("{}; {}", card.metric, card.scope)));
-        if let Some(comparison) = &card.comparison {
-            output.data(email::printable(&comparison.text));
-        }
-        output.data(card_text(card));
-        let total = card.rows.last().and_then(|row| row.cells.last());
-        for (term, total) in card.terms.iter().zip(total.iter().flat_map(|c| &c.terms)) {
-            let total = non_empty(&total.text).unwrap_or("none");
-            let line = format!("{}: {}, {total} in total", term.name, term.metric);
-            output.data(email::printable(&line));
-        }
-        for note in &card.notes {
-            output.talk(format_args!("note: {}", email::printable(note)));
-        }
-        email::warn(&card.warnings, output);
+        print_card(card, output);
     }
+}
+
+fn print_card(card: &CardResult, output: &mut Output) {
+    output.data(format_args!("\n{}", email::printable(&card.title)));
+    if !card.error.is_empty() {
+        output.talk(format_args!("error: {}", email::printable(&card.error)));
+        return;
+    }
+
+    output.data(email::printable(&format!("{}; {}", card.metric, card.scope)));
+    if let Some(comparison) = &card.comparison {
+        output.data(email::printable(&comparison.text));
+    }
+    output.data(card_text(card));
+
+    let last_cell = card.rows.last().and_then(|row| row.cells.last());
+    for (term, total) in card.terms.iter().zip(last_cell.iter().flat_map(|cell| &cell.terms)) {
+        let total = non_empty(&total.text).unwrap_or("none");
+        let line = format!("{}: {}, {total} in total", term.name, term.metric);
+        output.data(email::printable(&line));
+    }
+
+    for note in &card.notes {
+        output.talk(format_args!("note: {}", email::printable(note)));
+    }
+    email::warn(&card.warnings, output);
 }
 
 fn filter_json(filter: &DashboardFilter) -> Value {
@@ -182,10 +195,12 @@ fn card_text(card: &CardResult) -> String {
             change => format!("{text} ({change} from {previous})"),
         }
     };
+
     if card.r#type == "number" {
         let text: String = card.rows.iter().flat_map(|r| &r.cells).map(value).collect();
         return non_empty(&text).unwrap_or("none").to_owned();
     }
+
     let labels: Vec<String> = card.columns.iter().map(label).collect();
     let mut columns = vec![(card.row_heading.as_str(), Align::Left)];
     columns.extend(labels.iter().map(|label| (label.as_str(), Align::Right)));
@@ -262,6 +277,7 @@ fn card_json(card: &CardResult) -> Value {
         let cells = Vec::from_iter(row.cells.iter().map(cell_json));
         json!({ "heading": row.heading.as_ref().map(heading), "cells": cells })
     });
+
     json!({
         "title": card.title,
         "type": card.r#type,

@@ -40,6 +40,7 @@ pub(super) async fn run(
     for (name, value) in args.input {
         inputs[name] = Value::String(value);
     }
+
     let name = &args.name;
     let operation = &args.operation.unwrap_or_default();
     let tried = if args.dry_run {
@@ -49,6 +50,7 @@ pub(super) async fn run(
         let patient = client.with_deadline(DEADLINE_MAX);
         patient.try_endpoint(name, operation, &inputs).await?
     };
+
     let (word, summary) = match tried.outcome() {
         TrialOutcome::Previewed | TrialOutcome::Unspecified => ("previewed", "nothing was sent"),
         TrialOutcome::Captured => (
@@ -71,6 +73,7 @@ pub(super) async fn run(
             error => output.talk(format_args!("{summary}: {error}")),
         }
     }
+
     for warning in &tried.warnings {
         output.talk(format_args!("warning: {warning}"));
     }

@@ -36,14 +36,17 @@ pub(super) async fn run(
         ..Default::default()
     };
     let all = client.daily_counts(request).await.map_err(CliError::reading)?;
+
     if output.json() {
         output.value(&to_json(&all));
         return Ok(Exit::Done);
     }
+
     let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
     let mut columns = vec![("day", Align::Left)];
     columns.extend(MEASURES.map(|measure| (measure, Align::Right)));
     let mut table = Table::new(&columns);
+
     let days = all.days.iter().map(|day| {
         let start = Timestamp::from_microsecond(day.from).unwrap_or_default();
         (start.to_zoned(zone.clone()).date().to_string(), day)
@@ -59,6 +62,7 @@ pub(super) async fn run(
         table.row([label].into_iter().chain(counts.map(show::count)));
     }
     output.data(table);
+
     output.talk(format_args!("days are in {}", all.time_zone));
     if all.days.iter().any(|day| day.from < all.complete_since) {
         let since = show::time(Some(all.complete_since));

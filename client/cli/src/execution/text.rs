@@ -40,6 +40,7 @@ pub(super) fn one(e: &v1::Execution) -> String {
     if let Some(instance) = &e.instance {
         lines.push(format!("instance   {instance}"));
     }
+
     let outcome = e.outcome.as_ref().map(|o| format!(" as {o}")).unwrap_or_default();
     lines.push(
         format!("status     {}{outcome} {}", show::status(e.status), show::flags(e))
@@ -64,6 +65,7 @@ pub(super) fn one(e: &v1::Execution) -> String {
         };
         lines.push(format!("goal       {} ({timing})", show::time(Some(goal))));
     }
+
     if let Some(hold) = &e.hold {
         lines.push(format!("held by    {} {}", hold.actor, hold.reason).trim_end().to_owned());
         lines.push(format!("waiting    {} signals", e.waiting));
@@ -71,6 +73,7 @@ pub(super) fn one(e: &v1::Execution) -> String {
     if let Some(incident) = &e.incident {
         lines.push(format!("incident   {}: {}", incident.place, incident.message));
     }
+
     for (name, fact) in &e.facts {
         lines.push(format!("fact       {name} = {}", show::value(fact.value.as_ref())));
     }
@@ -80,6 +83,7 @@ pub(super) fn one(e: &v1::Execution) -> String {
     for (name, value) in &e.kept {
         lines.push(format!("kept       {name} = {}", show::value(Some(value))));
     }
+
     for timer in &e.timers {
         let note = match timer.replay_at {
             Some(_) => " (waits for the history import to continue)",
@@ -123,6 +127,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
     }
     let failed_actions = why.execution.iter().flat_map(|e| &e.failed);
     lines.extend(failed_actions.map(|f| format!("  failed: {}", failed(f))));
+
     for (title, ways) in
         [("ways out", &why.ways), ("exits", &why.exits), ("deadlines", &why.deadlines)]
     {
@@ -146,6 +151,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
             if let Some(opens) = way.opens_at {
                 lines.push(format!("      opens at {}", show::time(Some(opens))));
             }
+
             for condition in &way.conditions {
                 let state = match json::condition_state(condition.state) {
                     "holds" => "holds".to_owned(),
@@ -255,12 +261,15 @@ mod tests {
             }],
             ..Default::default()
         };
+
         let line = "action 4 webhook scoring, 8 attempts, 2011-09-30T22:38:44.546Z: 503 Service Unavailable";
         let shown = one(&execution);
         assert!(shown.contains(&format!("failed     {line}\n")), "{shown}");
+
         let json = json::execution(&execution);
         assert_eq!(json["failed"][0]["number"], 4);
         assert_eq!(json["failed"][0]["error"], "503 Service Unavailable");
+
         let why = v1::WhyResponse {
             summary: "in `one`".into(),
             execution: Some(execution),
@@ -314,11 +323,13 @@ mod tests {
             }],
             ..Default::default()
         };
+
         let body = "       7  kept officer = \"Ada\"\n       8  moved accepted > offer_sent (signal, visit 5)";
         let head =
             "2011-09-30T22:38:44.546Z  signal bank.O_SENT e1  (decided 2011-09-30T22:38:45.000Z)";
         assert_eq!(entry_text(&entry, false), format!("{head}\n{body}"));
         assert_eq!(entry_text(&entry, true), format!("{head}\n    loan a-b-1\n{body}"));
+
         let json = json::timeline_entry(&entry);
         assert_eq!(json["parts"][0]["events"][1]["what"], "moved");
         assert_eq!(json["cause"]["signal"]["type"], "bank.O_SENT");

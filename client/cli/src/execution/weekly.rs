@@ -57,6 +57,7 @@ pub(super) async fn run(
         ..Default::default()
     };
     let all = client.count_by_week(request).await.map_err(CliError::reading)?;
+
     if output.json() {
         output.value(&json!({
             "time_zone": all.time_zone,
@@ -68,6 +69,7 @@ pub(super) async fn run(
         }));
         return Ok(Exit::Done);
     }
+
     let zone = sojourn_journey::data::reading::zone(&all.time_zone).map_err(CliError::no)?;
     let mut table = Table::new(&[
         ("week of", Align::Left),
@@ -84,6 +86,7 @@ pub(super) async fn run(
         table.row([monday].into_iter().chain(counts.map(show::count)));
     }
     output.data(table);
+
     let before = all.previous_to_date.and_then(|period| period.total).unwrap_or_default();
     output.data(format_args!(
         "\nBy the same time a week earlier, {} had entered and {} had exited. Weeks are in {}.",
@@ -91,6 +94,7 @@ pub(super) async fn run(
         show::count(before.exited),
         all.time_zone
     ));
+
     if all.at_least {
         output.talk("these counts are too low because the scan ran out of time; raise --deadline");
     }

@@ -65,8 +65,8 @@ pub(super) async fn export(
     let header = match found {
         Some(header) => check_resumable(job, header, path)?,
         None => {
-            let header = begin(job, path).await;
-            let header = header.inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
+            let header =
+                begin(job, path).await.inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
             journal.append(&header).map_err(failed)?;
             header
         }

@@ -73,8 +73,7 @@ impl Journal {
     /// that.
     pub fn append(&mut self, message: &impl Message) -> io::Result<()> {
         let body = message.encode_to_vec();
-        let length = u32::try_from(body.len()).map_err(io::Error::other)?;
-        let length = length.to_be_bytes();
+        let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_be_bytes();
         let checksum = Sha256::digest(&body);
         let frame = [&length[..], &checksum[..CHECKSUM_BYTES], &body[..]].concat();
         self.file.set_len(self.offset)?;

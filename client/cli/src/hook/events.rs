@@ -54,10 +54,12 @@ pub(super) async fn list(
         }));
         return Ok(());
     }
+
     output.data(format_args!(
         "dropped: {}, waiting: {}, known records: {}",
         found.dropped, found.waiting, found.records
     ));
+
     let lists = [("dropped", &found.latest_dropped), ("waiting", &found.latest_waiting)];
     for (state, events) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
         let mut table =
@@ -78,6 +80,7 @@ pub(super) async fn replay(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let total = client.replay_hook(&args.name, args.dry_run, args.actor.name()).await?;
+
     if output.json() {
         output.value(&json!({
             "dry_run": args.dry_run,
@@ -95,7 +98,9 @@ pub(super) async fn replay(
             "{} {verb}, {} skipped, {} still failing",
             total.delivered, total.skipped, total.failed
         ));
-        if let (Some(oldest), Some(newest)) = (total.oldest_at, total.newest_at) {
+        if let Some(oldest) = total.oldest_at
+            && let Some(newest) = total.newest_at
+        {
             let now = jiff::Timestamp::now().as_microsecond();
             let [oldest, newest] =
                 [oldest, newest].map(|at| show::span(now.saturating_sub(at).max(0) as f64 / 1e6));
@@ -111,6 +116,7 @@ pub(super) async fn replay(
             output.data(format_args!("they would start {journey} for {customers}"));
         }
     }
+
     if total.failed == 0 {
         return Ok(());
     }

@@ -154,6 +154,7 @@ impl PutArgs {
             secret_env: self.secret_env.clone(),
             secret_file: self.secret_file.clone(),
         });
+
         let (id_at, id_parts) = match self.id_at.as_slice() {
             [first, rest @ ..] if !first.starts_with("header:") => (first.clone(), rest),
             all => (String::new(), all),
@@ -164,6 +165,7 @@ impl PutArgs {
             anonymous_id: self.anonymous_id.clone().unwrap_or_default(),
             traits: self.traits.clone(),
         });
+
         Ok(Hook {
             name: self.name.clone(),
             r#type: self.kind.clone(),
@@ -200,6 +202,7 @@ pub(super) async fn run(
     let hook = args.hook()?;
     let is_secret_unused =
         hook.check.is_none() && !(args.secret_env.is_empty() && args.secret_file.is_empty());
+
     let newer = |hook: &Hook| (hook.each.is_some(), hook.id_parts.len(), hook.time_zone.len());
     let asked = newer(&hook);
     let mut saved = client.put_hook(hook, args.actor.name()).await?;
@@ -209,6 +212,7 @@ pub(super) async fn run(
              release; upgrade it and run this command again",
         ));
     }
+
     if is_secret_unused {
         let warning =
             "the secret is not used, so requests are not verified; add --signed or --hmac";
@@ -217,6 +221,7 @@ pub(super) async fn run(
     for warning in &saved.warnings {
         output.talk(format_args!("warning: {warning}"));
     }
+
     if output.json() {
         let mut value = json!({ "address": saved.address, "warnings": saved.warnings });
         if !saved.write_key.is_empty() {

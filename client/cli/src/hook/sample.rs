@@ -62,6 +62,7 @@ pub(super) async fn run(
     };
     let wrong = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
     let body = read_file(&args.file)?;
+
     let is_single = hook.document.is_empty()
         && hook.write_key.is_none()
         && hook.form.is_none()
@@ -72,6 +73,7 @@ pub(super) async fn run(
         output.value(&json::signal(&signal.map_err(|e| wrong(&e.in_body()))?));
         return Ok(Exit::Done);
     }
+
     let sample = PreviewHookRequest {
         hook: Some(hook),
         body,
@@ -87,6 +89,7 @@ pub(super) async fn run(
         }
         Err(error) => return Err(error),
     };
+
     let mut failed = 0;
     for (index, event) in events.iter().enumerate() {
         if let Some(signal) = &event.signal {
@@ -108,6 +111,7 @@ pub(super) async fn run(
             output.talk(format_args!("event {index}: suppresses {opt_out}"));
         }
     }
+
     match failed {
         0 => Ok(Exit::Done),
         _ => Err(wrong(&format!("{failed} of {} events would be rejected", events.len()))),

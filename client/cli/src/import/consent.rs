@@ -55,6 +55,7 @@ impl OptOuts {
             if entries.is_empty() {
                 return Ok(());
             }
+
             let result = loop {
                 match self.client.add_opt_outs(entries.clone(), ACTOR).await {
                     // A low quota can hold a batch back for longer than a request's deadline.
@@ -72,6 +73,7 @@ impl OptOuts {
                 );
                 error
             })?;
+
             if !response.warning.is_empty() && !std::mem::replace(&mut self.has_warned, true) {
                 output.talk(format_args!("warning: {}", response.warning));
             }

@@ -54,9 +54,8 @@ impl OldRows {
     /// Counts a row if it is old. Returns whether it could trigger a journey that the rows before
     /// it could not.
     pub fn see(&mut self, signal: &Signal) -> bool {
-        let (Some(cutoff), Some(time)) = (self.cutoff, signal.wire.time) else {
-            return false;
-        };
+        let Some(cutoff) = self.cutoff else { return false };
+        let Some(time) = signal.wire.time else { return false };
         if time >= cutoff {
             return false;
         }
@@ -101,6 +100,7 @@ impl OldRows {
         if self.by_type.is_empty() {
             return None;
         }
+
         if self.journeys.is_none() {
             match acting_journeys(client).await {
                 Ok(journeys) => self.journeys = Some(journeys),
@@ -114,6 +114,7 @@ impl OldRows {
                 }
             }
         }
+
         let journeys = self.journeys.as_deref().unwrap_or_default();
         let mut rows = 0;
         let mut oldest = i64::MAX;
@@ -129,6 +130,7 @@ impl OldRows {
         if triggered.is_empty() {
             return None;
         }
+
         self.cutoff = None;
         let subject = match (counted, rows) {
             (false, _) => "some rows are".to_owned(),

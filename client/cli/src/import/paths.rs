@@ -23,6 +23,7 @@ pub(super) async fn keep(
         Err(error) if error.code() == Code::NotFound => None,
         Err(error) => return Err(CliError::reading(error)),
     };
+
     let published = known.as_ref().map(|known| known.text.as_str());
     let text = import_definition(name, published, &types).map_err(|why| match published {
         Some(_) => CliError::no(why),
@@ -33,6 +34,7 @@ pub(super) async fn keep(
             "the path definition {name} is not active: sojourn path activate {name}"
         )));
     }
+
     if let Some(text) = text {
         client.publish_paths(&text, "", "").await?;
         let count = types.len();

@@ -60,6 +60,7 @@ pub(super) fn plan(
         // A customer's history may continue in any of the files.
         return Ok(vec![Batch { files: files.clone(), by_time: true, history: true, seen: true }]);
     }
+
     let each = |by_time: bool| {
         let batch = |path: &PathBuf| Batch {
             files: vec![path.clone()],
@@ -82,12 +83,14 @@ pub(super) fn plan(
         }
         return Ok(each(order == Some(Order::Time)));
     }
+
     let mut seen = Vec::new();
     for path in files {
         seen.push(look(path, mapping, people, titles, old, output)?);
     }
     // Sort files by their earliest rows, since the shell puts `april` before `march`.
     seen.sort_by_key(|file| file.earliest);
+
     let mut across = Course::of(people.cloned());
     if seen.windows(2).any(|pair| pair[0].latest > pair[1].earliest) {
         for file in &seen {
@@ -95,15 +98,16 @@ pub(super) fn plan(
         }
     }
     let within: u64 = seen.iter().map(|file| file.backward).sum();
+
     let rows = |count: u64| match count {
         1 => "1 row is".to_owned(),
         _ => format!("{} rows are", show::count(count)),
     };
-    const HOW: &str = "earlier than the same customer's previous row, so all rows are sent in time order, as in \
+    const OUT_OF_ORDER: &str = "earlier than the same customer's previous row, so all rows are sent in time order, as in \
                        `simulate`; use --order file to keep the file's order";
     if across.backward() > within {
         let count = rows(across.backward());
-        output.talk(format_args!("warning: the files overlap in time: {count} {HOW}"));
+        output.talk(format_args!("warning: the files overlap in time: {count} {OUT_OF_ORDER}"));
         return Ok(vec![Batch {
             files: seen.into_iter().map(|file| file.path).collect(),
             by_time: true,
@@ -111,12 +115,13 @@ pub(super) fn plan(
             seen: true,
         }]);
     }
+
     let mut batches = Vec::new();
     for file in seen {
         if file.backward > 0 && order.is_none() {
             let path = file.path.display();
             let count = rows(file.backward);
-            output.talk(format_args!("warning: {path}: {count} {HOW}"));
+            output.talk(format_args!("warning: {path}: {count} {OUT_OF_ORDER}"));
         }
         batches.push(Batch {
             by_time: file.backward > 0 || order == Some(Order::Time),
@@ -141,6 +146,7 @@ fn look(
     let mut reader = mapping.open(path)?;
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, "looking", reader.size(), reader.counter());
+
     let mut course = Course::of(people.cloned());
     let mut earliest: Option<i64> = None;
     let mut latest: Option<i64> = None;
@@ -156,6 +162,7 @@ fn look(
     }
     progress.end();
     titles.of(&reader);
+
     if reader.are_rows_alike() {
         output.talk(format_args!(
             "warning: {}: the rows have neither ids nor times, so the same row counts again in a file with a different \
@@ -191,11 +198,14 @@ impl Batch {
         titles: &mut Titles,
         mut linked: Option<&mut Linked>,
     ) -> Result<Source, CliError> {
-        if let ([path], false) = (&self.files[..], self.by_time) {
+        if !self.by_time
+            && let [path] = &self.files[..]
+        {
             let reader = Box::new(mapping.open(path)?);
             let course = (!self.seen).then(Course::default);
             return Ok(Source::File(reader, course));
         }
+
         let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
         if linked.is_some() {
             // Rows can be grouped by person only after all input, including stdin, has been read,
@@ -204,6 +214,7 @@ impl Batch {
         } else if self.history {
             spool = spool.by_customer();
         }
+
         let mut broken = None;
         for (file, path) in (0..).zip(&self.files) {
             let failed =
@@ -212,7 +223,9 @@ impl Batch {
             loop {
                 match reader.next_row() {
                     Ok(Some(row)) => {
-                        if let (Some(linked), Ok(signal)) = (&mut linked, &row.signal) {
+                        if let Some(linked) = &mut linked
+                            && let Ok(signal) = &row.signal
+                        {
                             linked.see(signal);
                         }
                         spool.push(file, &row).map_err(|e| failed(&e))?;
@@ -231,6 +244,7 @@ impl Batch {
             }
             titles.of(&reader);
         }
+
         let failed = |e: std::io::Error| CliError::no(e.to_string());
         let mut people = None;
         if let Some(linked) = linked {
@@ -246,6 +260,7 @@ impl Batch {
             rows.pour_into(&mut sorted).map_err(failed)?;
             spool = sorted;
         }
+
         let rows = spool.rows().map_err(failed)?;
         let people = people.filter(|_| self.history);
         Ok(Source::of_rows(rows, broken, self.history, people))

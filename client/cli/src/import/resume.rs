@@ -82,6 +82,7 @@ impl Resume {
             rows: 0,
             summary: Summary::default(),
         };
+
         let text = match sojourn_formats::read_text(&path) {
             Ok(text) => text,
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => {
@@ -101,6 +102,7 @@ impl Resume {
                 path.display()
             ))
         })?;
+
         let differs = if state.format != fresh.format {
             Some("was written by another version of Sojourn")
         } else if (state.size, &state.beginning) != (fresh.size, &fresh.beginning) {

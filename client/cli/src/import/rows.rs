@@ -84,6 +84,7 @@ impl Rows<'_> {
         let mut ahead: VecDeque<Row> = VecDeque::new();
         let mut more = true;
         let mut bytes = 0;
+
         loop {
             while more && ahead.len() < AHEAD && bytes < AHEAD_BYTES {
                 match source.next_row() {
@@ -101,6 +102,7 @@ impl Rows<'_> {
                         if let Err(error) = opt_outs.before_row(unwoken, output).await {
                             return End::Stopped(error);
                         }
+
                         let size = row.signal.as_ref().map_or(0, Signal::size);
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
@@ -110,6 +112,7 @@ impl Rows<'_> {
                         if row.signal.as_ref().is_ok_and(|s| self.seen.old.see(s)) {
                             self.seen.old.warn(self.client, output).await;
                         }
+
                         let (answer, also_ends) = match row.signal {
                             Err(e) => {
                                 more = !self.args.strict;
@@ -133,11 +136,13 @@ impl Rows<'_> {
                         });
                     }
                 }
+
                 // Collect results as they arrive, instead of waiting until 8,192 rows are pending.
                 if ahead.len().is_multiple_of(256) {
                     tokio::task::yield_now().await;
                 }
             }
+
             let Some(row) = ahead.pop_front() else {
                 return End::Complete;
             };
@@ -227,6 +232,7 @@ impl Rows<'_> {
             column: error.column,
             message: error.message,
         };
+
         let bad = match row.answer {
             Answer::Bad(error) => Some(failed(error)),
             Answer::Pending(pending) => {
@@ -265,6 +271,7 @@ impl Rows<'_> {
                 }
             }
         };
+
         for end in row.also_ends {
             match tokio::time::timeout(self.args.patience, end).await {
                 Err(_) => return Err(self.out_of_patience(row.number)),
@@ -274,6 +281,7 @@ impl Rows<'_> {
                 }
             }
         }
+
         if let Some(failed) = bad {
             if self.args.strict {
                 let place = if failed.column.is_empty() {
@@ -287,6 +295,7 @@ impl Rows<'_> {
             }
             self.summaries[row.file].failed(failed);
         }
+
         if let Some(resume) = &mut self.resume {
             resume.state.rows = row.place;
             if self.saved.elapsed() >= SAVE_EVERY {

@@ -44,13 +44,16 @@ impl Rows {
         let Some(mut next) = next else {
             return Ok(None);
         };
+
         if self.history {
             self.peeked = self.rows.next_row()?;
             let place = match &self.peeked {
                 Some(after) if after.customer == next.customer => History::More,
                 _ => History::Last,
             };
-            if let (Some(people), Ok(signal)) = (&self.people, &next.row.signal) {
+            if let Some(people) = &self.people
+                && let Ok(signal) = &next.row.signal
+            {
                 let strongest = people.identifiers(signal).first().map(to_sdk);
                 match (place, strongest) {
                     (History::More, strongest) => self.unfinished.extend(strongest),
@@ -61,6 +64,7 @@ impl Rows {
             if place == History::Last {
                 self.finished = std::mem::take(&mut self.unfinished);
             }
+
             let clock = next.clock;
             next.row.signal = next.row.signal.map(|mut signal| {
                 // As in `simulate`, a row without a time has that of the row before it.
@@ -110,7 +114,9 @@ impl Source {
                 let Some(row) = reader.next_row()? else {
                     return Ok(None);
                 };
-                if let (Some(course), Ok(signal)) = (course, &row.signal) {
+                if let Some(course) = course
+                    && let Ok(signal) = &row.signal
+                {
                     course.see(signal);
                 }
                 return Ok(Some(Next {
@@ -122,6 +128,7 @@ impl Source {
             }
             Source::Rows(rows) => rows,
         };
+
         match rows.next().map_err(|e| e.to_string())? {
             Some(next) => Ok(Some(Next {
                 file: next.file as usize,

@@ -152,6 +152,7 @@ impl Summary {
             columns.push(("when first sent", Align::Right));
         }
         let mut table = Table::new(&columns);
+
         let others = self.fates.keys().map(String::as_str).filter(|f| !ORDER.contains(f));
         for fate in ORDER.into_iter().chain(others) {
             if fate == "no_match" {
@@ -170,6 +171,7 @@ impl Summary {
                 table.row([fate.to_owned(), show::count(dropped), show::count(dropped)]);
                 continue;
             }
+
             let get = |map: &BTreeMap<String, u64>| {
                 show::count(map.get(fate).copied().unwrap_or_default())
             };
@@ -178,6 +180,7 @@ impl Summary {
         }
         table.row(["failed".to_owned(), show::count(self.failed), show::count(self.failed)]);
         table.row(["rows".to_owned(), show::count(self.rows()), show::count(self.rows())]);
+
         let mut text = table.to_string();
         if self.differ > 0 {
             text.push_str(&format!(
@@ -229,6 +232,7 @@ mod tests {
                 message: "it is empty".into(),
             });
         }
+
         let text = summary.text();
         assert!(
             text.starts_with(
@@ -242,6 +246,7 @@ mod tests {
             text.ends_with("row 12 (line 13, column time): it is empty\n… and 2 more"),
             "{text}"
         );
+
         let json = summary.json();
         assert_eq!(json["rows"], 14);
         assert_eq!(json["first_fates"]["moved"], 1);

@@ -24,6 +24,7 @@ pub(super) async fn assign_types(
         Err(error) if is_unavailable(&error) => Vec::new(),
         Err(error) => return Err(CliError::reading(error)),
     };
+
     let mut in_use = Vec::new();
     let is_titled = |activity: &String| titles.iter().any(|known| known.title == *activity);
     if activities.iter().any(|activity| !is_name(activity) && !is_titled(activity)) {
@@ -40,6 +41,7 @@ pub(super) async fn assign_types(
             Err(error) => return Err(CliError::reading(error)),
         }
     }
+
     let titles = titles.into_iter().map(|known| (known.r#type, known.title));
     settings.type_names = TypeNames::of_workspace(titles, in_use);
     settings.type_names.assign_all(activities);

@@ -41,6 +41,7 @@ impl Unwoken {
         if count == 0 {
             return Ok(Exit::Done);
         }
+
         let executions = live(count);
         match limit {
             None => output.talk(format_args!(

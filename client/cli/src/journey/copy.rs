@@ -49,6 +49,7 @@ pub(super) async fn run(
         ..Default::default()
     };
     let copied = global.client().await?.copy_journey(request).await?;
+
     if output.json() {
         let problems: Vec<Value> = copied.problems.iter().map(json::problem).collect();
         output.value(&json!({
@@ -60,6 +61,7 @@ pub(super) async fn run(
         }));
         return Ok(Exit::Done);
     }
+
     tell_wire(name, &copied.problems, output);
     output.data(format_args!("{name} was copied to {to} as a draft"));
     for (what, names) in [

@@ -72,6 +72,7 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     match command {
         DraftCommand::Put(args) => put(&args, global, output).await,
+
         DraftCommand::Show(args) => {
             let client = global.client().await?;
             let draft = client.draft(&args.name).await.map_err(CliError::reading)?;
@@ -90,16 +91,17 @@ pub(super) async fn run(
             }
             Ok(Exit::Done)
         }
+
         DraftCommand::List => {
             let client = global.client().await?;
             let drafts = client.drafts().await.map_err(CliError::reading)?;
             list(&drafts, output);
             Ok(Exit::Done)
         }
+
         DraftCommand::Delete(args) => {
             let client = global.client().await?;
-            let deleted = client.delete_draft(&args.name, args.revision, args.by.name());
-            let answer = deleted.await?;
+            let answer = client.delete_draft(&args.name, args.revision, args.by.name()).await?;
             if output.json() {
                 let draft = answer.draft.as_ref().map(draft_json);
                 output.value(&json!({ "deleted": answer.deleted, "draft": draft }));
@@ -124,6 +126,7 @@ async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result
             args.file.display()
         )));
     };
+
     let tests = args.tests.as_deref().map(read).transpose()?;
     let request = v1::PutDraftRequest {
         journey,
@@ -135,6 +138,7 @@ async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result
         ..Default::default()
     };
     let answer = global.client().await?.put_draft(request).await?;
+
     if output.json() {
         let draft = answer.draft.as_ref().map(draft_json);
         output.value(&json!({ "saved": answer.saved, "draft": draft }));
@@ -184,6 +188,7 @@ fn list(drafts: &[v1::Draft], output: &mut Output) {
         output.talk("no drafts; save one with `sojourn journey draft put FILE`");
         return;
     }
+
     let mut table = Table::new(&[
         ("journey", Align::Left),
         ("revision", Align::Right),

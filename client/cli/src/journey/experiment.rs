@@ -53,6 +53,7 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
         ),
         table(&period.groups).to_string(),
     ];
+
     let measured = period.metrics.iter().filter(|m| !m.groups.is_empty());
     lines.extend(measured.map(|metric| metric_text(metric, &period.groups)));
     if !period.metrics_error.is_empty() {
@@ -73,6 +74,7 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
     if !period.metrics_warning.is_empty() {
         lines.push(format!("warning: {}", period.metrics_warning));
     }
+
     lines.push(verdict(period));
     if !period.outcome.is_empty() {
         lines.push(format!("the journey has no goal, so the outcome `{}` counts", period.outcome));
@@ -100,6 +102,7 @@ fn table(groups: &[ExperimentGroup]) -> Table {
         ("difference", Align::Right),
         ("95% interval", Align::Left),
     ]);
+
     for group in groups {
         let (difference, interval) = match group.difference {
             Some(d) => (
@@ -134,6 +137,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
         ("difference", Align::Right),
         ("95% interval", Align::Left),
     ]);
+
     // Small means, such as refunds per customer, need more decimals to differ.
     let is_small = |group: &ExperimentMetricGroup| group.mean.is_none_or(|mean| mean.abs() < 1.0);
     let decimals = if metric.groups.iter().all(is_small) { 3 } else { 2 };
@@ -157,6 +161,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
             interval,
         ]);
     }
+
     let mut text = format!("\n{}", metric.title);
     if !metric.within.is_empty() {
         text += &format!(", within {}", metric.within);
@@ -165,6 +170,7 @@ fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String 
         text += " (lower is better)";
     }
     text += &format!("\n{table}");
+
     let lacking: Vec<String> = metric
         .groups
         .iter()

@@ -83,6 +83,7 @@ pub(super) async fn rollback(
              `sojourn journey migrate {name} --from N --to {live}`"
         )));
     }
+
     let migration = args.mapping.migration(live, to)?;
     let filter = v1::ExecutionFilter { journeys: vec![name.clone()], ..Default::default() };
     show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
@@ -92,6 +93,7 @@ pub(super) async fn rollback(
         ));
         return Ok(Exit::Done);
     }
+
     // Publish first. Otherwise customers could enter the abandoned version after the batch has
     // selected its executions.
     let request = v1::PublishRequest {
@@ -108,6 +110,7 @@ pub(super) async fn rollback(
             "some shards still admit customers to version {live}; run {remedy} once they have caught up"
         ));
     }
+
     let operation = Operation::Migrate(migration);
     let started = batch::start(&client, operation, filter, &args.run, output).await;
     if started.is_err() {
@@ -130,6 +133,7 @@ async fn show_plan(
         .await
         .map_err(CliError::reading)?;
     output.missing(&plan.missing_shards);
+
     let problems: Vec<String> = plan
         .stages
         .iter()
@@ -147,6 +151,7 @@ async fn show_plan(
         // the batch.
         output.value(&plan::json(journey, migration, &plan));
     }
+
     if problems.is_empty() {
         return Ok(());
     }

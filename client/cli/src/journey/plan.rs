@@ -56,6 +56,7 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
     for change in &plan.changes {
         output.data(format_args!("  {} {}", sign(change.kind), change.text));
     }
+
     let mut table = Table::new(&[
         ("", Align::Left),
         ("stage", Align::Left),
@@ -76,6 +77,7 @@ fn tell(plan: &v1::PlanPublishResponse, output: &mut Output) {
         ]);
     }
     output.data(table);
+
     for stage in &plan.stages {
         for change in &stage.changes {
             output.data(format_args!("  {} {}: {}", sign(change.kind), stage.stage, change.text));

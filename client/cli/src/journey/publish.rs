@@ -46,6 +46,7 @@ pub(super) async fn run(
     let text = read(&args.file)?;
     let client = global.client().await?;
     let file = args.file.display().to_string();
+
     // Validate first, because the errors from publishing have no line and column numbers.
     let checked = client.validate(&text).await.map_err(CliError::reading)?;
     tell_wire(&file, &checked.problems, output);
@@ -56,6 +57,7 @@ pub(super) async fn run(
         }
         return Err(CliError::no(format!("{file}: not published because of the problems above")));
     }
+
     let tests = args.tests.as_deref().map(read).transpose()?;
     let request = v1::PublishRequest {
         text,
@@ -67,6 +69,7 @@ pub(super) async fn run(
         ..Default::default()
     };
     let answer = client.publish_version(request).await?;
+
     if output.json() {
         let lagging: Vec<Value> =
             answer.lagging.iter().map(|l| json!({ "shard": l.shard, "why": l.why })).collect();

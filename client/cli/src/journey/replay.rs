@@ -49,6 +49,7 @@ pub(super) async fn run(
     };
     let client = global.client().await?;
     let answer = client.replay(request).await.map_err(CliError::reading)?;
+
     let file = args.file.display().to_string();
     tell_wire(&file, &answer.problems, output);
     output.missing(&answer.missing_shards);
@@ -59,6 +60,7 @@ pub(super) async fn run(
         }
         return Err(CliError::no(format!("{file}: not replayed because of the problems above")));
     };
+
     if output.json() {
         output.value(&replay_json(&answer, live, text));
         return Ok(Exit::Done);
@@ -79,6 +81,7 @@ fn tell(
     let mut row = |name: &str, live: u64, text: u64| {
         table.row([name.to_owned(), show::count(live), show::count(text)]);
     };
+
     row("started", live.started, text.started);
     row("inside now", live.active, text.active);
     for (name, [live, text]) in
@@ -97,6 +100,7 @@ fn tell(
         row(&name, live, text);
     }
     output.data(table);
+
     for difference in &answer.differences {
         output.data(format_args!(
             "{}: {} -> {}",
@@ -117,6 +121,7 @@ fn tell(
             show::identifier(left.example.as_ref())
         ));
     }
+
     output.talk(format_args!(
         "{} customers with {} signals{}; {} of them end elsewhere",
         show::count(answer.customers),
@@ -181,6 +186,7 @@ fn replay_json(
             "stages": stages.collect::<Vec<Value>>(),
         })
     };
+
     let end = |end: Option<&v1::ReplayEnd>| match end {
         Some(end) if !end.stage.is_empty() => json!({
             "status": show::status(end.status), "stage": end.stage, "outcome": end.outcome, "runs": end.runs,
@@ -196,6 +202,7 @@ fn replay_json(
     let left_out = answer.left_out.iter().map(|l| {
         json!({ "why": l.why, "count": l.count, "example": show::identifier(l.example.as_ref()) })
     });
+
     json!({
         "journey": answer.journey, "live_version": answer.live_version, "live": report(live), "text": report(text),
         "customers": answer.customers, "signals": answer.signals, "more": answer.more, "differ": answer.differ,

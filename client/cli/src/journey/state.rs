@@ -17,13 +17,16 @@ pub(super) async fn activate(
     let waited = response.waiting_customers;
     let refused = response.refused_entries;
     let info = response.journey.unwrap_or_default();
+
     if output.json() {
         let mut value = json::journey(&info);
-        (value["waited"], value["refused"]) = (waited.into(), refused.into());
+        value["waited"] = waited.into();
+        value["refused"] = refused.into();
         value["cancelled_enrolments"] = response.cancelled_enrolments.into();
         output.value(&value);
         return Ok(Exit::Done);
     }
+
     print(&info, output);
     if waited > 0 {
         let noun = if waited == 1 { "customer" } else { "customers" };

@@ -50,6 +50,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
     let mut files = Vec::new();
     let mut passed = 0_usize;
     let mut failed = 0_usize;
+
     for path in &args.files {
         let journey = match &args.journey {
             Some(journey) => journey.clone(),
@@ -61,6 +62,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                 journey.display()
             )));
         };
+
         let load =
             |file: &str| read(&path.with_file_name("").join(file)).map_err(|error| error.text);
         let report = testfile::run_with(&read(path)?, &compiled, &load, &audiences)
@@ -68,6 +70,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
         if !report.passed() {
             exit = Exit::No;
         }
+
         let mut tests = Vec::new();
         for test in &report.tests {
             let ok = test.failures.is_empty();
@@ -87,6 +90,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                 }));
                 continue;
             }
+
             let word = if ok { "passed" } else { "FAILED" };
             output.data(format_args!("{word}  {} ({})", test.name, count_of(test.steps, "step")));
             for failure in &test.failures {
@@ -103,6 +107,7 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
             json!({ "file": path.display().to_string(), "journey": compiled.name, "tests": tests }),
         );
     }
+
     if output.json() {
         output.value(&json!({ "passed": passed, "failed": failed, "files": files }));
     } else {

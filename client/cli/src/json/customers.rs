@@ -41,6 +41,7 @@ pub(crate) fn customer(c: &v1::GetCustomerResponse) -> Value {
             "blocks": consent.blocks.iter().map(suppression).collect::<Vec<_>>(),
         })
     };
+
     json!({
         "identifiers": identifiers(&c.identifiers),
         "attributes": attributes,

@@ -17,6 +17,7 @@ fn only_the_listed_fields_are_omitted() {
         omitted(why),
     ];
     let omitted: std::collections::BTreeSet<_> = omitted.into_iter().flatten().collect();
+
     let expected = [
         // The output shows these in another way: as an error, as `state.disabled`, by leaving the
         // journey out, and as null.

@@ -134,6 +134,7 @@ impl LogArgs {
             Some(path) => config(path)?,
             None => Value::Object(Map::new()),
         };
+
         // Set these keys only when their flags are given, because older servers do not know them.
         if self.details {
             config["details"] = true.into();
@@ -149,6 +150,7 @@ impl LogArgs {
                 config["variables"][name] = from.into();
             }
         }
+
         if !self.hide.is_empty() {
             let hidden = self.hide.iter().map(|name| json!(name));
             config["hide"] = many(config["hide"].take()).chain(hidden).collect();
@@ -160,6 +162,7 @@ impl LogArgs {
             config["measure"] = json!(name);
         }
         self.add_times(&mut config, ages)?;
+
         if self.filter.is_empty() && self.since.is_none() && self.until.is_none() {
             return Ok(config);
         }
@@ -176,8 +179,8 @@ impl LogArgs {
 
     fn add_times(&self, config: &mut Value, ages: Ages) -> Result<(), CliError> {
         // The report uses the file's time zone, unless the configuration sets its own.
-        let zone = self.mapping.mapping()?.zone;
-        let zone = zone.as_ref().and_then(|zone| zone.iana_name());
+        let file_zone = self.mapping.mapping()?.zone;
+        let zone = file_zone.as_ref().and_then(|zone| zone.iana_name());
         if let Some(zone) = zone.filter(|zone| *zone != "UTC" && config.get("time_zone").is_none())
         {
             config["time_zone"] = zone.into();
@@ -267,6 +270,7 @@ impl LogArgs {
             }
             None => None,
         };
+
         let query = definition.iter().fold(query, |query, d| d.asked(query));
         let asked = definition
             .as_ref()
@@ -280,6 +284,7 @@ impl LogArgs {
                 CliError::usage(format!("{name}: {why}"))
             })?;
         let asked = asked.filter(|asked| !asked.conditions.is_empty());
+
         let files = [&[path.to_owned()], &self.more[..]].concat();
         let (log, left_out) =
             read::log(&files, &query, &self.mapping, called, asked.as_ref(), output)?;
@@ -328,6 +333,7 @@ impl LogArgs {
         if let Some(cases) = wanted.cases {
             config["cases_top"] = cases.into();
         }
+
         let Some(path) = &self.log else {
             let text = self
                 .definition
@@ -346,22 +352,25 @@ impl LogArgs {
             };
             return of_server(names, &config, paths, self, global, output).await;
         };
+
         let called = match (&self.definition, &self.model) {
             (Some(_), _) => Called::Types,
             (None, Some(_)) => Called::Titles,
             (None, None) => Called::Texts,
         };
         let (opened, definition) = self.read(path, config, called, output)?;
+
         let asked = format!("{names},{WARNINGS}");
         let log = &opened.log;
         let query = &opened.query;
-        let found = match &definition {
+        let result = match &definition {
             Some(definition) => {
                 report::make_with_definition(&asked, definition, query, |needed| needed.view(log))
             }
             None => report::make(&asked, log, query),
         };
-        let mut found = found.map_err(|e| invalid(&e))?;
+        let mut found = result.map_err(|e| invalid(&e))?;
+
         if names == "all" && !opened.left_out.is_empty() {
             found["left_out"] = opened.left_out.json();
         }
@@ -434,6 +443,7 @@ async fn of_server(
     } else {
         client.path_report_within(&asked, &config, paths, audience).await
     };
+
     // Older servers have no `warnings` report, so retry without it.
     if answer.as_ref().is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))
     {
@@ -441,6 +451,7 @@ async fn of_server(
         answer = client.path_report_within(&asked, &config, paths, audience).await;
     }
     let answer = answer.map_err(CliError::reading)?;
+
     output.missing(&answer.missing_shards);
     if answer.dropped > 0 {
         output.talk(format_args!(
@@ -448,6 +459,7 @@ async fn of_server(
             answer.dropped
         ));
     }
+
     let found: Value = serde_json::from_str(&answer.report).map_err(|e| {
         CliError::new(Exit::Bug, format!("the server's report is not valid JSON: {e}"))
     })?;

@@ -74,6 +74,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     let path = mapping.kind.get_or_insert_with(|| PATH.to_owned()).clone();
     // Rows have no customer, so the path serves as their identifier.
     mapping.customer = vec![Identifier::new(PATH, path)];
+
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();
     let mut open = |columns: Columns| {
@@ -84,6 +85,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     if let Some(given) = given {
         return Ok(open([0, 1, 2].map(|at| given.get(at).map(|name| plain(name))))?);
     }
+
     let columns = |nulls: Option<&str>, value: Option<&str>| {
         [Some(CONVERSIONS), nulls, value].map(|name| name.map(str::to_owned))
     };

@@ -39,6 +39,7 @@ pub(super) async fn run(
         output.value(found.json(&key::COMPARE));
         return Ok(());
     }
+
     let found = found.read(&key::COMPARE)?;
     let cases = found.cases;
     let others = if args.with.is_empty() { "others" } else { "in the second" };
@@ -48,6 +49,7 @@ pub(super) async fn run(
         log.noun(),
         count(cases[1])
     ));
+
     let table = group_differences(&found);
     let least = found.least_cases;
     if !table.is_empty() {

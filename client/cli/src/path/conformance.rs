@@ -29,6 +29,7 @@ pub(super) async fn run(
         output.value(found.json(&key::CONFORMANCE));
         return Ok(());
     }
+
     let check = found.read(&key::CONFORMANCE)?.edge_check;
     let all = found.read(&key::SUMMARY)?.cases;
     let same = check.conforming_cases;
@@ -43,6 +44,7 @@ pub(super) async fn run(
         args.log.noun(),
         decimal(100.0 * same as f64 / all as f64, 0)
     ));
+
     let mut steps: Vec<(u64, String)> = Vec::new();
     for PairCount(from, to, times) in check.bad_edges {
         steps.push((times, format!("{from} → {to}")));
@@ -53,6 +55,7 @@ pub(super) async fn run(
         }
     }
     steps.sort_by(|a, b| b.0.cmp(&a.0).then_with(|| a.1.cmp(&b.1)));
+
     let mut table = Table::new(&[("times", Align::Right), ("outside of it", Align::Left)]);
     for (times, what) in steps.into_iter().take(args.top) {
         table.row([count(times), what]);

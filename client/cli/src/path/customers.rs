@@ -13,6 +13,7 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
         output.value(found.json(&key::CASES));
         return Ok(());
     }
+
     let found = found.read(&key::CASES)?;
     let rows = found.cases;
     let total = found.total;
@@ -21,6 +22,7 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
         output.talk("no customers");
         return Ok(());
     }
+
     // Each variable has its own column.
     let vars: BTreeSet<&str> =
         rows.iter().flat_map(|row| row.vars.keys()).map(String::as_str).collect();
@@ -34,6 +36,7 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
     ];
     columns.extend(vars.iter().map(|name| (*name, Align::Left)));
     let mut table = Table::new(&columns);
+
     for row in &rows {
         let last_event = row.last_event.as_deref().unwrap_or_default();
         let own = [
@@ -52,6 +55,7 @@ pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
         table.row(own.into_iter().chain(values));
     }
     output.data(table);
+
     if customers > 0 && customers != total {
         let noun = if customers == 1 { "customer" } else { "customers" };
         output.talk(format_args!("{} paths of {} {noun}", count(total), count(customers)));

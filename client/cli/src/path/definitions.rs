@@ -75,6 +75,7 @@ pub(super) async fn publish(
         Some(name) => Some(put::get(&global.client().await?, name).await?),
         None => None,
     };
+
     let wrong = |e: &dyn std::fmt::Display| {
         CliError::no(match &draft {
             Some(draft) => format!("the draft of {}: {e}", draft.name),
@@ -87,12 +88,14 @@ pub(super) async fn publish(
     };
     let definition = Definition::read(&text).map_err(|e| wrong(&e))?;
     Conditions::read(definition.conditions()).map_err(|e| wrong(&e))?;
+
     let client = global.client().await?;
     let actor = args.actor.name();
     let answer = client.publish_paths(&text, &args.note, actor).await?;
     if let Some(draft) = &draft {
         put::delete(&client, draft, actor).await?;
     }
+
     let definition = answer.definition.unwrap_or_default();
     if output.json() {
         output.value(&json!({ "definition": to_json(&definition), "unchanged": answer.unchanged }));
@@ -160,11 +163,13 @@ pub(super) async fn list(
         put::list(&drafts, output);
         return Ok(());
     }
+
     let all = client.path_definitions().await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&all.iter().map(to_json).collect());
         return Ok(());
     }
+
     let mut table = Table::new(&[
         ("paths", Align::Left),
         ("state", Align::Left),
@@ -183,6 +188,7 @@ pub(super) async fn list(
             one.title.clone(),
         ]);
     }
+
     if table.is_empty() {
         output.talk("no path definitions; publish one with `sojourn path publish FILE`");
     } else {

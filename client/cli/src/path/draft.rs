@@ -40,6 +40,7 @@ pub(super) async fn run(
     if args.log.messages {
         return Err(CliError::usage("a draft cannot include messages"));
     }
+
     let config = args.log.asked(global).await?;
     let (text, proof) = match &args.log.log {
         Some(path) => {
@@ -47,11 +48,13 @@ pub(super) async fn run(
             for warning in report::warnings(&opened.log, &opened.query) {
                 output.talk(format_args!("warning: {}", warning.message));
             }
+
             let narrowed = report::narrowed(&opened.log, &opened.query).map_err(|e| invalid(&e))?;
             let log = narrowed.as_ref().unwrap_or(&opened.log);
             let along = Along::Top(args.variants);
             let draft = Draft::new(log, &args.journey, &along, &opened.query.goals)
                 .ok_or_else(|| CliError::no("no customers"))?;
+
             let compiled =
                 Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
                     let first = problems.first().map(ToString::to_string).unwrap_or_default();
@@ -76,6 +79,7 @@ pub(super) async fn run(
             (answer.text, proof)
         }
     };
+
     output.data(text.trim_end());
     output.talk(format_args!("{}", ProofText(proof)));
     Ok(())

@@ -52,6 +52,7 @@ fn show(found: &Drift, changed: bool, output: &mut Output) {
     let (Some(before), Some(since), Some(until)) = (before, since, until) else {
         return output.talk("there are no events to compare");
     };
+
     let steps = [0, 1].map(|side| {
         let steps = found.steps.map(|steps| steps[side]);
         steps.map_or_else(String::new, |steps| format!(" ({} steps)", count(steps)))
@@ -65,6 +66,7 @@ fn show(found: &Drift, changed: bool, output: &mut Output) {
     } else {
         output.talk(periods)
     }
+
     if let Some(strays) = found.ignored_events.filter(|strays| *strays > 0) {
         output.talk(format_args!(
             "ignored {strays} of the newest events, dated long after all the others; use --as-of to choose when the \
@@ -77,6 +79,7 @@ fn show(found: &Drift, changed: bool, output: &mut Output) {
             "too few steps to judge: an activity needs {least} in each period; try a higher --days or --before"
         ));
     }
+
     let skipped = found.too_few_steps.as_deref().unwrap_or_default();
     if !skipped.is_empty() {
         let more = match skipped.len().saturating_sub(MAX_NAMED) {

@@ -65,18 +65,22 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     if args.to == ExportFormat::Xlsx && output.terminal() && io::stdout().is_terminal() {
         return Err(CliError::usage("a workbook cannot be shown in a terminal; add > FILE.xlsx"));
     }
+
     let mapping = read::mapping_of_all(&args.log, &Query::default(), &args.mapping)?;
     let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
     let mut outline = Outline::new(args.to.into());
-    let listed = mapping.data.iter().flatten();
     let mut events = Events {
         reader: mapping.open(&args.log)?,
-        listed_times: listed
+        listed_times: mapping
+            .data
+            .iter()
+            .flatten()
             .filter_map(|name| name.strip_suffix(":time"))
             .map(str::to_owned)
             .collect(),
         cases: (outline.format() != Format::Csv).then(HashMap::new),
     };
+
     let mut left_out = read::LeftOut::default();
     let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
     let mut repeated = 0;
@@ -93,11 +97,13 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
             Err(wrong) => left_out.add(wrong, row.line),
         }
     }
+
     for note in events.reader.notes() {
         output.talk(format_args!("{}: {note}", args.log.display()));
     }
     left_out.tell("event", output);
     read::tell_repeated(repeated, output);
+
     let mut rows = spool.rows().map_err(|e| failed(&e))?;
     let next = || events.next_of(&mut rows);
     let written = match args.to {

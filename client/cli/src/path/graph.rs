@@ -31,26 +31,31 @@ pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<
     let activities = found.read(&key::ACTIVITIES)?;
     let starts = found.read(&key::START_ACTIVITIES)?;
     let ends = found.read(&key::END_ACTIVITIES)?;
+
     let has_edges = !rows.is_empty();
     // The sort is stable, so equally frequent edges stay in the order of their names.
     rows.sort_by_key(|row| std::cmp::Reverse(row.timings.n));
     let left_out = rows.len().saturating_sub(edges);
     rows.truncate(edges);
-    let names: Vec<&String> = match has_edges {
-        true => rows.iter().flat_map(|row| [&row.from, &row.to]).collect(),
+
+    let names: Vec<&String> = if has_edges {
+        rows.iter().flat_map(|row| [&row.from, &row.to]).collect()
+    } else {
         // In a log of single events, the activities are connected only to the start and the end.
-        false => starts.keys().chain(ends.keys()).collect(),
+        starts.keys().chain(ends.keys()).collect()
     };
     let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
     for name in names {
         let next = numbers.len();
         numbers.entry(name).or_insert(next);
     }
+
     let mut writer = Writer::new(format);
     for (name, number) in &numbers {
         let events = activities.get(*name).map_or(0, |counts| counts.events);
         writer.node(&format!("a{number}"), &[name, &count(events)]);
     }
+
     for (edge, counts) in [("begin", &starts), ("end", &ends)] {
         let drawn =
             counts.iter().filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
@@ -66,6 +71,7 @@ pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<
             writer.edge(from, to, &count(*cases));
         }
     }
+
     for row in &rows {
         let id = |activity: &str| format!("a{}", numbers[activity]);
         let times = count(row.timings.n);

@@ -21,6 +21,7 @@ pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
     if summary.cases == 0 {
         return Ok("there are no events yet".to_owned());
     }
+
     let day =
         |time: Option<String>| -> String { time.unwrap_or_default().chars().take(10).collect() };
     let mut text = format!(
@@ -33,6 +34,7 @@ pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
         time.median.map_or_else(String::new, span),
         time.p95.map_or_else(String::new, span),
     );
+
     let tables = [
         paths(found.read(&key::VARIANTS)?),
         waits(found.read(&key::BOTTLENECKS)?, top),

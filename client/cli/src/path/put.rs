@@ -42,8 +42,10 @@ pub(super) async fn put(
             args.file.display()
         )));
     };
+
     let client = global.client().await?;
     let answer = client.put_paths_draft(&name, &text, args.revision, args.actor.name()).await?;
+
     if output.json() {
         let draft = answer.draft.as_ref().map(to_json);
         output.value(&json!({ "saved": answer.saved, "draft": draft }));

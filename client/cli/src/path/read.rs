@@ -127,9 +127,9 @@ pub(super) fn log(
 ) -> Result<(Log, LeftOut), CliError> {
     let keys = Keys::new(query);
     let properties = properties(query)?;
-    let sources = properties.iter();
-    let sources = Sources::read(sources.map(|(name, text)| (&**name, &**text)))
+    let sources = Sources::read(properties.iter().map(|(name, text)| (&**name, &**text)))
         .map_err(|why| invalid(&why))?;
+
     let mut inputs = Vec::new();
     for path in files {
         let mut mapping = mapping(path, query, flags, &keys)?;
@@ -143,15 +143,9 @@ pub(super) fn log(
         mapping.without_ids = files.len() == 1;
         inputs.push((path.as_path(), mapping));
     }
-    let type_names = TypeNames::default();
-    let activities = files
-        .iter()
-        .zip(&inputs)
-        .flat_map(|(path, (_, mapping))| mapping.activities(std::slice::from_ref(path)));
-    type_names.assign_all(activities.collect());
-    for (_, mapping) in &mut inputs {
-        mapping.type_names = type_names.clone();
-    }
+
+    share_type_names(files, &mut inputs);
+
     let has_ids = inputs.iter().any(|(_, mapping)| mapping.id.is_some() || !mapping.without_ids);
     let start = || {
         let mut log = match &keys.start {
@@ -162,7 +156,8 @@ pub(super) fn log(
         Loaded { log, left_out: LeftOut::default(), ids: has_ids.then(Ids::default) }
     };
     let add = |loaded: &mut Loaded, row: Row| {
-        if let (Some(ids), Ok(signal)) = (&mut loaded.ids, &row.signal)
+        if let Some(ids) = &mut loaded.ids
+            && let Ok(signal) = &row.signal
             && !ids.is_new(signal)
         {
             return;
@@ -195,6 +190,7 @@ pub(super) fn log(
         }
         titles.extend(reader.titles().map(|(kind, title)| (kind.to_owned(), title.to_owned())));
     }
+
     let has_stage_columns = inputs.iter().any(|(_, mapping)| !mapping.stage_columns.is_empty());
     if course.is_newest_first() && course.ties() > 0 && !has_stage_columns {
         if files.iter().all(|path| path.is_file()) {
@@ -220,6 +216,7 @@ pub(super) fn log(
     let Loaded { mut log, left_out, ids } = loaded;
     left_out.tell("event", output);
     tell_repeated(ids.map_or(0, |ids| ids.repeated), output);
+
     log.titles(titles.iter().map(|(kind, title)| (kind.as_str(), title.as_str())));
     if called == Called::Titles {
         log.show_titles();
@@ -230,6 +227,19 @@ pub(super) fn log(
         return Err(CliError::no(format!("{}: it has no valid events", names.join(", "))));
     }
     Ok((sojourn_paths::report::excluding(&log, &query.exclude), left_out))
+}
+
+/// Gives each activity the same signal type in all files.
+fn share_type_names(files: &[PathBuf], inputs: &mut [(&Path, ReadSettings)]) {
+    let type_names = TypeNames::default();
+    let activities = files
+        .iter()
+        .zip(inputs.iter())
+        .flat_map(|(path, (_, mapping))| mapping.activities(std::slice::from_ref(path)));
+    type_names.assign_all(activities.collect());
+    for (_, mapping) in inputs {
+        mapping.type_names = type_names.clone();
+    }
 }
 
 /// The name and the expression of each property to read. Reports warn about a variable that is not
@@ -371,6 +381,7 @@ impl<'a> Keys<'a> {
             };
             data.get(key).or_else(nested).and_then(Value::as_str).unwrap_or_default()
         };
+
         let mut activity = signal.kind().to_owned();
         let mut transition = "";
         if let Some((key, wanted)) = &self.lifecycle {
@@ -382,6 +393,7 @@ impl<'a> Keys<'a> {
         if !self.prefixes.is_empty() && !self.prefixes.iter().any(|p| activity.starts_with(p)) {
             return Ok(false);
         }
+
         if self.suffix && !transition.is_empty() {
             activity = format!("{activity}+{transition}");
         }
@@ -390,6 +402,7 @@ impl<'a> Keys<'a> {
             let fulfils = |number| asked.conditions.hold(number, &seen);
             activity = asked.definition.marked(&activity, fulfils).into_owned();
         }
+
         let missing = |column: &str| RowError {
             column: column.to_owned(),
             message: "it is missing".to_owned(),
@@ -404,6 +417,7 @@ impl<'a> Keys<'a> {
         };
         let identifiers = signal.identifiers();
         let case = identifiers.first().ok_or_else(|| missing("case"))?;
+
         let event =
             Event { case: &case.value, activity: &activity, time: time.as_microsecond(), start };
         log.add(&event)
@@ -436,6 +450,7 @@ fn mapping(
     let columns = &query.columns;
     mapping.without_ids = true;
     mapping.zone.get_or_insert(TimeZone::UTC);
+
     let format = mapping.format_of(path).map_err(CliError::usage)?;
     let has_type = mapping.kind.is_some() || mapping.constant.is_some();
     if format == Format::Cloudevents
@@ -448,6 +463,7 @@ fn mapping(
         }
         return Ok(mapping);
     }
+
     if mapping.customer.is_empty() {
         let case = columns.case.as_deref().unwrap_or(CASE);
         mapping.customer.push(Identifier::new("case", case));
@@ -462,10 +478,13 @@ fn mapping(
         mapping.time = Some(times.next().unwrap_or_else(|| TIME.to_owned()));
         mapping.time_of_day = mapping.time_of_day.take().or_else(|| times.next());
     }
+
     let start = keys.start.map(|key| format!("{key}:time"));
     let lifecycle = keys.lifecycle.as_ref().map(|(key, _)| (*key).to_owned());
     mapping.data = Some(start.into_iter().chain(lifecycle).collect());
-    if let (None, Some(sep)) = (mapping.separator, &query.sep) {
+    if mapping.separator.is_none()
+        && let Some(sep) = &query.sep
+    {
         mapping.separator = Some(sojourn_formats::separator(sep).map_err(CliError::usage)?);
     }
     Ok(mapping)

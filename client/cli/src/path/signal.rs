@@ -54,13 +54,15 @@ pub(super) async fn run(
         }
         None => json!({}),
     };
+
     // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so
     // that repeating the command gives the same IDs and sends nothing twice.
-    let mut config = args.log.config(Ages::AsTyped)?;
+    let config = args.log.config(Ages::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
     }
+
     let wanted = Wanted { cases: Some(MOST), ..Wanted::of(key::CASES.name()) };
     let asked = args.log.asked(global).await?;
     let found = args.log.reports_on(asked, wanted, global, output).await?;
@@ -76,6 +78,7 @@ pub(super) async fn run(
         let text = format!("more than {} paths: narrow the filter", count(MOST as u64));
         return Err(CliError::usage(text));
     }
+
     let customers = customers(found);
     let total = count(customers.len() as u64);
     if !args.yes && output.json() {
@@ -91,30 +94,14 @@ pub(super) async fn run(
         ));
         return Ok(Exit::Done);
     }
-    // `--as-of` must not change the signals' IDs.
-    if let Some(config) = config.as_object_mut() {
-        config.remove("as_of");
-    }
-    let mut asked = format!(
-        "{} {payload} {config} {:?} {:?} {:?}",
-        args.kind, args.log.definition, args.log.stages_of, args.log.journey_version
-    );
-    if let Some(model) = &args.log.model {
-        asked.push_str(&format!(" {model:?}"));
-    }
-    if let Some(audience) = &args.log.audience {
-        asked.push_str(&format!(" audience {audience}"));
-    }
-    if args.log.messages {
-        asked.push_str(" messages");
-    }
+    let seed = signal_id_seed(args, &payload, config);
     let client = global.client().await?;
     let mut fates = BTreeMap::<String, u64>::new();
     let mut left = 0_u64;
-    for some in customers.chunks(AT_ONCE) {
-        let mut pending = Vec::with_capacity(some.len());
-        for (name, value) in some {
-            let id = slot_hash(&asked, Some(&format!("{name}={value}")));
+    for batch in customers.chunks(AT_ONCE) {
+        let mut pending = Vec::with_capacity(batch.len());
+        for (name, value) in batch {
+            let id = slot_hash(&seed, Some(&format!("{name}={value}")));
             let signal = Signal::with_id(args.kind.as_str(), format!("path-{id:016x}"))
                 .source("path")
                 .customer(name.as_str(), value.as_str())
@@ -135,6 +122,7 @@ pub(super) async fn run(
             }
         }
     }
+
     if output.json() {
         output.value(&json!({ "customers": customers.len(), "fates": fates, "failed": left }));
     } else {
@@ -150,6 +138,33 @@ pub(super) async fn run(
         return Err(CliError::new(Exit::Unknown, text));
     }
     Ok(Exit::Done)
+}
+
+/// The text from which the signals' IDs are derived. It is the same when the command is repeated.
+fn signal_id_seed(
+    args: &SignalArgs,
+    payload: &serde_json::Value,
+    mut config: serde_json::Value,
+) -> String {
+    // `--as-of` must not change the signals' IDs.
+    if let Some(config) = config.as_object_mut() {
+        config.remove("as_of");
+    }
+
+    let mut seed = format!(
+        "{} {payload} {config} {:?} {:?} {:?}",
+        args.kind, args.log.definition, args.log.stages_of, args.log.journey_version
+    );
+    if let Some(model) = &args.log.model {
+        seed.push_str(&format!(" {model:?}"));
+    }
+    if let Some(audience) = &args.log.audience {
+        seed.push_str(&format!(" audience {audience}"));
+    }
+    if args.log.messages {
+        seed.push_str(" messages");
+    }
+    seed
 }
 
 /// Lists each customer once, even if they have several paths.

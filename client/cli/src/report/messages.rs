@@ -34,6 +34,7 @@ pub(super) fn table(messages: &[MessageCounts]) -> Option<String> {
     if messages.iter().all(|m| m.sent + m.skipped + m.failed == 0) {
         return None;
     }
+
     let mut table = Table::new(&[
         ("message", Align::Left),
         ("place", Align::Left),
@@ -48,8 +49,7 @@ pub(super) fn table(messages: &[MessageCounts]) -> Option<String> {
             "email" => show::count(count),
             _ => "-".to_owned(),
         };
-        let label = m.label.chars().filter(|c| !c.is_control());
-        let label: String = label.take(LABEL_CHARS).collect();
+        let label: String = m.label.chars().filter(|c| !c.is_control()).take(LABEL_CHARS).collect();
         let mut place = Place::parse(&m.place);
         table.row([
             format!("{} {label}", m.kind),
@@ -65,6 +65,7 @@ pub(super) fn table(messages: &[MessageCounts]) -> Option<String> {
             show::count(m.failed),
         ]);
     }
+
     let no_relay: u64 = messages.iter().map(|m| m.skipped_no_relay).sum();
     Some(match no_relay {
         0 => table.to_string(),

@@ -91,6 +91,7 @@ fn last_received(seen: &v1::SignalType) -> String {
 
 fn describe(seen: &v1::SignalType, output: &mut Output) {
     output.data(overview(std::slice::from_ref(seen)));
+
     let columns = ["field", "kind", "last received", "example"];
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
     for (root, fields) in [
@@ -111,6 +112,7 @@ fn describe(seen: &v1::SignalType, output: &mut Output) {
     if !table.is_empty() {
         output.data(format_args!("\n{table}"));
     }
+
     if let Ok(example) = serde_json::from_str::<Value>(&seen.example) {
         output.data(format_args!("\nexample: {example}"));
     }
@@ -152,6 +154,7 @@ pub(super) async fn tail(
         limit: args.last.max(1),
         ..v1::ListRecentSignalsRequest::default()
     };
+
     let mut missing = Vec::new();
     loop {
         let page = client.recent_signals(request.clone()).await.map_err(CliError::reading)?;
@@ -162,6 +165,7 @@ pub(super) async fn tail(
             report_missing(&page.missing_nodes, output);
             missing = page.missing_nodes;
         }
+
         if args.last > 0 || !request.cursor.is_empty() {
             for recent in page.signals {
                 print(recent, output);
@@ -170,10 +174,12 @@ pub(super) async fn tail(
         if args.no_follow {
             return Ok(Exit::Done);
         }
+
         if request.cursor.is_empty() {
             output.talk("waiting for signals; press Ctrl-C to stop");
         }
-        (request.cursor, request.limit) = (page.cursor, PAGE);
+        request.cursor = page.cursor;
+        request.limit = PAGE;
         tokio::time::sleep(POLL).await;
     }
 }
@@ -189,6 +195,7 @@ fn print(recent: v1::RecentSignal, output: &mut Output) {
             "shortened": recent.shortened,
         }));
     }
+
     let result = if receipt.duplicate {
         "duplicate".to_owned()
     } else if receipt.parts.is_empty() {

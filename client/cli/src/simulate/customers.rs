@@ -70,6 +70,7 @@ impl<'a> Customers<'a> {
             self.finish();
             self.customer = next.customer;
         }
+
         let row = next.row;
         let signal = row.signal.and_then(|signal| {
             let converted = converted(&signal)?;
@@ -89,11 +90,13 @@ impl<'a> Customers<'a> {
                 });
             }
         };
+
         self.counted.types.see(&converted.kind);
         if let Some(clock) = next.clock {
             self.simulation.advance(Time(clock));
         }
         let outcome = self.simulation.signal(&converted);
+
         let first = strongest(outcome.parts.iter().map(|p| p.fate.word())).unwrap_or("no_match");
         let id = hash((converted.identifiers.first(), &converted.source, &converted.id));
         let content = content_of(&signal);

@@ -46,11 +46,13 @@ pub(super) async fn list(
         }
         return Ok(Exit::Done);
     }
+
     let revisions = client.template_history(&args.name).await.map_err(CliError::reading)?;
     if output.json() {
         output.value(&revisions.iter().map(to_json).collect());
         return Ok(Exit::Done);
     }
+
     let mut table = Table::new(&[
         ("revision", Align::Right),
         ("saved", Align::Left),

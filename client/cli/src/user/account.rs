@@ -96,11 +96,13 @@ pub(super) async fn run(
                     *setting = value;
                 }
             }
+
             if settings != before {
                 person = client.update_personal_settings(settings).await?;
             }
             super::describe(&person, output);
         }
+
         AccountCommand::Password => {
             let current = prompt::secret("Current password").await?;
             let new = prompt::new_password().await?;
@@ -112,6 +114,7 @@ pub(super) async fn run(
             }
         }
         AccountCommand::Codes(command) => codes::run(command, client, output).await?,
+
         AccountCommand::Invitations => {
             let invitations = client.workspace_invitations().await;
             list_invitations(&invitations.map_err(CliError::reading)?, output);
@@ -124,6 +127,7 @@ pub(super) async fn run(
                 (false, false) => output.talk(format_args!("joined {name}")),
             }
         }
+
         AccountCommand::Sessions { person, place } => {
             let sessions = match person {
                 Some(person) => client.sessions_of(place.name(global), &person).await,
@@ -192,6 +196,7 @@ fn list(sessions: &[LoginSession], output: &mut Output) {
         });
         return output.value(&sessions.collect());
     }
+
     let columns = ["id", "device", "address", "logged in", "last active"];
     let mut table = Table::new(&columns.map(|title| (title, Align::Left)));
     for session in sessions {

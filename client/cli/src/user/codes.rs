@@ -34,6 +34,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let mut status = client.one_time_codes().await.map_err(CliError::reading)?;
+
     let recovery_codes = match command {
         CodesCommand::Status => None,
         CodesCommand::Enable => {
@@ -56,7 +57,8 @@ pub(super) async fn run(
         CodesCommand::Disable => {
             let (password, code) = both_factors().await?;
             client.disable_one_time_codes(&password, &code).await?;
-            (status.enabled, status.recovery_codes_left) = (false, 0);
+            status.enabled = false;
+            status.recovery_codes_left = 0;
             None
         }
         CodesCommand::Recovery => {
@@ -64,6 +66,7 @@ pub(super) async fn run(
             Some(client.renew_recovery_codes(&password, &code).await?)
         }
     };
+
     match recovery_codes {
         Some(codes) if output.json() => output.value(&json!({ "recovery_codes": codes })),
         Some(codes) => print_recovery_codes(&codes, output),

@@ -55,6 +55,7 @@ pub(crate) async fn login(
 ) -> Result<Exit, CliError> {
     let client = anonymous(global)?;
     let options = client.login_options().await.map_err(CliError::reading)?;
+
     let mut request = LoginRequest { client: DEVICE.to_owned(), ..Default::default() };
     if args.browser || (options.provider_only && args.email.is_none()) {
         output.talk(format_args!(
@@ -75,6 +76,7 @@ pub(crate) async fn login(
         };
         request.password = prompt::secret("Password").await?;
     }
+
     let session = match client.login(request.clone()).await {
         Ok(session) => session,
         Err(error) => {
@@ -99,6 +101,7 @@ pub(super) async fn accept(
     };
     let code = link.trim().rsplit('#').next().unwrap_or_default().to_owned();
     let invitation = client.invitation(&code).await.map_err(CliError::reading)?;
+
     let email = match args.email {
         None if invitation.email.is_empty() => prompt::line("Email").await?,
         email => email.unwrap_or_default(),
@@ -111,6 +114,7 @@ pub(super) async fn accept(
         client: DEVICE.to_owned(),
         ..Default::default()
     };
+
     let session = match client.accept_invitation(request.clone()).await {
         Ok(session) => session,
         Err(error) => {
@@ -176,6 +180,7 @@ fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<
     if !output.json() && !session.recovery_codes.is_empty() {
         codes::print_recovery_codes(&session.recovery_codes, output);
     }
+
     let file = credentials::save(client.server(), &session.token)?;
     let person = session.person.unwrap_or_default();
     if output.json() {
@@ -193,6 +198,7 @@ fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<
             file.display()
         ));
     }
+
     for variable in ["SOJOURN_TOKEN", "SOJOURN_TOKEN_FILE"] {
         if std::env::var_os(variable).is_some_and(|value| !value.is_empty()) {
             output.talk(format_args!(

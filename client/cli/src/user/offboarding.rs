@@ -85,6 +85,7 @@ pub(super) async fn run(
                 ));
             }
         }
+
         OffboardingCommand::Disable { person: PersonArgs { person, place }, revoke_tokens } => {
             let disabled =
                 client.disable_person(place.name(global), &person, revoke_tokens).await?;
@@ -100,6 +101,7 @@ pub(super) async fn run(
             }
             warn_unconfirmed(&client, &disabled.unconfirmed_nodes, output).await;
         }
+
         OffboardingCommand::Enable(PersonArgs { person, place }) => {
             let person = client.enable_person(place.name(global), &person).await?;
             if output.json() {
@@ -108,6 +110,7 @@ pub(super) async fn run(
                 output.talk(format_args!("enabled {}", person.email))
             }
         }
+
         OffboardingCommand::EndSessions { person: PersonArgs { person, place }, session } => {
             let ended =
                 client.end_sessions_of(place.name(global), &person, session.as_deref()).await?;
@@ -125,6 +128,7 @@ pub(super) async fn run(
             }
             warn_unconfirmed(&client, &ended.unconfirmed_nodes, output).await;
         }
+
         OffboardingCommand::ResetCodes(PersonArgs { person, place }) => {
             let person = client.reset_one_time_codes(place.name(global), &person).await?;
             if output.json() {
@@ -166,6 +170,7 @@ async fn report_removal(
             (false, true) => format!("would remove {person} from {place}"),
         });
         list(&offboarding, dry_run, output);
+
         if !response.remaining_workspaces.is_empty() {
             output.talk(format_args!(
                 "warning: they still have access to {} and stay logged in; to cut them off everywhere, use \
@@ -182,6 +187,7 @@ async fn report_removal(
             ));
         }
     }
+
     warn_unconfirmed(client, &response.unconfirmed_nodes, output).await;
 }
 
@@ -192,6 +198,7 @@ fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
         (true, false) => "revoked",
         (true, true) => "would be revoked",
     };
+
     let mut table =
         Table::new(&["item", "workspace", "name", "state"].map(|title| (title, Align::Left)));
     for (kind, items, state) in [
@@ -214,6 +221,7 @@ fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
     if !table.is_empty() {
         output.data(table);
     }
+
     if !offboarding.tokens.is_empty() && !offboarding.tokens_revoked {
         output.talk(if dry_run {
             "add --revoke-tokens to revoke the tokens that they created"

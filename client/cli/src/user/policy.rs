@@ -47,6 +47,7 @@ pub(super) async fn run(
     } else {
         client.update_login_policy(request).await?
     };
+
     if output.json() {
         output.value(&json!({
             "provider_only": policy.provider_only,
@@ -57,6 +58,7 @@ pub(super) async fn run(
         }));
         return Ok(());
     }
+
     let mut table = Table::new(&[("setting", Align::Left), ("value", Align::Left)]);
     for (setting, value) in [
         ("provider only", policy.provider_only.to_string()),

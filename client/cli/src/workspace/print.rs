@@ -49,6 +49,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         value["resets_at"] = serde_json::json!(json::time(Some(found.resets_at)));
         return output.value(&value);
     }
+
     let company = workspace.company.clone().unwrap_or_default();
     let time = |at: Option<i64>| at.map(|at| show::time(Some(at))).unwrap_or_default();
     let recorded = if workspace.record_everything {
@@ -77,6 +78,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
         ("deleted", time(workspace.deleted_at)),
         ("erasure starts", time(workspace.erase_at)),
     ];
+
     let mut table = Table::new(&[("name", Align::Left), (&workspace.name, Align::Left)]);
     for (label, value) in rows.into_iter().filter(|(_, value)| !value.is_empty()) {
         table.row([label.to_owned(), value]);
@@ -91,6 +93,7 @@ pub(super) fn quotas(found: &GetWorkspaceResponse, output: &mut Output) {
         return output
             .value(&serde_json::json!({ "usage": usage_json(found), "resets_at": resets_at }));
     }
+
     let mut table = Table::new(&[
         ("quota", Align::Left),
         ("used", Align::Right),
@@ -112,6 +115,7 @@ pub(super) fn quotas(found: &GetWorkspaceResponse, output: &mut Output) {
         ]);
     }
     output.data(table);
+
     let resets_at = show::time(Some(found.resets_at));
     output.talk(format_args!("daily quotas reset at {resets_at}"));
 }
@@ -161,6 +165,7 @@ fn usage_json(found: &GetWorkspaceResponse) -> Value {
 fn to_json(workspace: &Workspace) -> Value {
     let company = workspace.company.clone().unwrap_or_default();
     let quotas = workspace.quotas.unwrap_or_default();
+
     serde_json::json!({
         "name": workspace.name,
         "state": state(workspace),

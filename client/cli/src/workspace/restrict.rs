@@ -73,6 +73,7 @@ pub(super) async fn run(
         print::restrictions(&found.unwrap_or_default(), &[], output);
         return Ok(());
     }
+
     let set = client.restrict_workspace(request).await?;
     print::restrictions(&set.workspace.unwrap_or_default(), &set.warnings, output);
     if args.dry_run {

@@ -54,6 +54,7 @@ impl OneStream {
         let begin = Instant::now() + self.load.warm_up;
         let end = begin + self.load.measured;
         let mut run = Run::new();
+
         let mut turns: Vec<Turn> =
             self.slots.iter().map(|s| Turn::new(*s, self.step, self.customers.len())).collect();
         let mut started = vec![Instant::now(); turns.len()];
@@ -65,6 +66,7 @@ impl OneStream {
         for (number, turn) in turns.iter_mut().enumerate() {
             send(number, turn);
         }
+
         let mut under_way = turns.len();
         while under_way > 0 {
             let waiting =
@@ -80,6 +82,7 @@ impl OneStream {
                 run.failed("the server closed the stream");
                 break;
             };
+
             let now = Instant::now();
             for ack in message.acks {
                 let number = usize::try_from(ack.number).unwrap_or(usize::MAX);
@@ -117,6 +120,7 @@ impl OneStream {
         let mut run = Run::new();
         let mut under_way: HashMap<u64, Instant> = HashMap::new();
         let mut sent = 0_u64;
+
         loop {
             let intended = first + Duration::from_secs_f64(sent as f64 / rate);
             let sending = intended < end;

@@ -136,6 +136,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
         replicas,
         equal,
     };
+
     let answer = v1::VerifyResponse {
         shards: vec![
             shard(0, true, vec![hash(1, "aa"), hash(2, "aa")]),
@@ -144,6 +145,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
         ],
         equal: false,
     };
+
     let expected = [
         "shard  position  verdict    node  name   hash",
         "    0         5  equal         1  host1  aa",
@@ -164,6 +166,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
 fn only_what_changed_is_shown() {
     let old = calm();
     assert_eq!(differences(&old, &old), Vec::<String>::new());
+
     let mut new = calm();
     new.nodes[0].reachable = false;
     new.nodes[0].why = "no route".into();
@@ -179,6 +182,7 @@ fn only_what_changed_is_shown() {
         steps: vec![v1::StepStatus { shard: 1, step: "catch up".into(), ..Default::default() }],
         ..Default::default()
     });
+
     let expected = [
         "the catalog is owned by node 2 (host2)",
         "node 1 (host1) reachable: no: no route",
@@ -188,6 +192,7 @@ fn only_what_changed_is_shown() {
         "change x running: 1 of 4 moves done; shard 1: catch up",
     ];
     assert_eq!(differences(&old, &new), expected);
+
     let expected = [
         "the catalog is owned by node 1 (host1)",
         "node 1 (host1) reachable: yes",

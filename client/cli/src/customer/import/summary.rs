@@ -96,16 +96,19 @@ impl Summary {
         if row.error.is_empty() {
             row.error = result.reason;
         }
+
         self.unsubscribed += u64::from(result.unsubscribed);
         self.suppressed += result.suppressed.len() as u64;
         self.stay_unsubscribed += u64::from(result.stays_unsubscribed);
         for entry in result.date_entries {
             let (count, first) = self.date_entries.entry(entry.journey).or_insert((0, entry.at));
-            (*count, *first) = (*count + 1, entry.at.min(*first));
+            *count += 1;
+            *first = entry.at.min(*first);
         }
         for journey in result.running_journeys {
             *self.running_journeys.entry(journey).or_default() += 1;
         }
+
         match status {
             ImportStatus::New => self.new += 1,
             ImportStatus::Changed => self.changed += 1,
@@ -120,6 +123,7 @@ impl Summary {
                 return Ok(());
             }
         }
+
         if !row.error.is_empty() {
             self.warnings.add(row);
         }
@@ -143,6 +147,7 @@ impl Summary {
         } else {
             ["imported", "customers unsubscribed", "addresses suppressed", "armed"]
         };
+
         let mut lines = vec![format!(
             "{title}: {new} new, {changed} changed, {unchanged} unchanged, {rejected} rejected"
         )];
@@ -156,6 +161,7 @@ impl Summary {
         ] {
             lines.extend((number > 0).then(|| format!("{label}: {}", count(number))));
         }
+
         for (journey, (number, first)) in &self.date_entries {
             lines.push(format!(
                 "date entries {armed} for journey {journey}: {}, the first at {}",
@@ -169,6 +175,7 @@ impl Summary {
                 count(*number)
             ));
         }
+
         lines.extend(self.rejected.table("reason", "--rejected FILE saves them all"));
         lines.extend(self.warnings.table("warning", "--json lists more"));
         lines.join("\n")

@@ -76,6 +76,7 @@ impl Report {
                 "records": records::to_json(&response.records),
             }));
         }
+
         let customer = row.customer.as_ref().map(|one| show::identifier(Some(one)));
         let mut parts = Vec::from_iter(customer);
         if !response.receipt.is_empty() {
@@ -87,6 +88,7 @@ impl Report {
             format!("{verb} {}", records::describe(one))
         }));
         parts.extend(Some(response.detail.clone()).filter(|text| !text.is_empty()));
+
         let text = parts.join("; ").replace(char::is_control, " ");
         let line = row.line;
         let word = word.replace('_', " ");
@@ -156,6 +158,7 @@ pub(super) async fn erase(
     for note in &list.notes {
         output.talk(format_args!("note: {note}"));
     }
+
     if !args.dry_run && !args.yes {
         let rows = count(list.rows.len() as u64);
         let question = format!("Erase the customers in {rows} rows? This cannot be undone.");
@@ -168,6 +171,7 @@ pub(super) async fn erase(
             }
         }
     }
+
     let mut totals = BTreeMap::<&str, u64>::new();
     let mut unsettled = 0;
     for rows in list.rows.chunks(CONCURRENCY * 32) {
@@ -188,9 +192,11 @@ pub(super) async fn erase(
             unsettled += u64::from(report.needs_attention);
         }
     }
+
     let each =
         totals.iter().map(|(word, rows)| format!("{}: {}", word.replace('_', " "), count(*rows)));
     output.talk(each.collect::<Vec<_>>().join(", "));
+
     if totals.contains_key("erasing") {
         let text = "some erasures were recorded but have not finished, because a shard is slow or unavailable; they \
                     continue by themselves";

@@ -80,6 +80,7 @@ fn effects(plan: &v1::PlanMigrationResponse) -> String {
         count(plan.act_at_once),
         count(plan.contacted_at_once)
     )];
+
     if plan.held > 0 {
         let held = count(plan.held);
         lines.push(format!("{held} on hold may move or act when resumed"));
@@ -93,6 +94,7 @@ fn effects(plan: &v1::PlanMigrationResponse) -> String {
             refusal.reason
         ));
     }
+
     if plan.examined < plan.executions {
         lines.push(format!(
             "timers and effects are counted for only {} of the {} executions",
