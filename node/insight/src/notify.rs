@@ -41,8 +41,7 @@ pub async fn email(
     message: &Message,
 ) -> Result<(), String> {
     api.catalog.state().check_staff(workspace, to)?;
-    let relay = api.actions.relay_for(workspace);
-    let relay = relay.ok_or(
+    let relay = api.actions.relay_for(workspace).ok_or(
         "the server has no email relay; set up sending in the console, or set `email.relay`",
     )?;
     let email = v1::Email {

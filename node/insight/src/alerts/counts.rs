@@ -70,6 +70,7 @@ async fn of_shard(
     let take = move || census::take(&state, until).map_err(|e| unreadable(&e.into()));
     let census = reading(take).await?;
     let incomplete = census.is_none();
+
     let mut counts = super::audiences::late(&shard, sojourn_engine::clock::wall());
     for ((workspace, finding), count) in census.unwrap_or_default() {
         let (kind, subject, health) = match finding {
@@ -91,6 +92,7 @@ async fn of_shard(
             unverified: health == Some(Health::Untried),
         });
     }
+
     let state = shard.context.state.lock();
     let overridden = state.counters.0.iter().filter(|(_, t)| t.overrides > 0);
     counts.extend(overridden.map(|((workspace, journey, _), tally)| AlertCount {

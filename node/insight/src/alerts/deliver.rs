@@ -148,6 +148,7 @@ pub(super) async fn run(api: Arc<ApiContext>) {
 fn due(state: &CatalogState) -> Vec<Due> {
     let now = clock::wall().0;
     let is_pending = |n: &AlertNotification| n.state() == NotificationState::Pending;
+
     let mut found = Vec::new();
     for record in state.alerts.all() {
         let is_paused = state.sending.is_paused(&record.workspace);
@@ -209,9 +210,11 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
     let alert = &due.alert;
     let mut notification = alert.notifications[due.place].clone();
     let to = notification.recipient.clone().unwrap_or_default();
+
     let record = api.catalog.state().alerts.of(workspace);
     let is_recipient = record.settings.iter().any(|s| s.recipients.contains(&to));
     let allowed = api.catalog.state().check_staff(workspace, &to.email);
+
     // Retries go on for about a day.
     let backoff = Backoff::new(36, 1_000, 3_600_000);
     let mut pause = Duration::ZERO;
@@ -239,6 +242,7 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
             }
         }
     };
+
     AlertNotification {
         state: state.into(),
         at: clock::wall().0 + i64::try_from(pause.as_micros()).unwrap_or(0),

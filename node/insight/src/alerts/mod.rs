@@ -161,16 +161,20 @@ fn decide(
         change.erase = deleted.state() == WorkspaceState::Erased && record.revision > 0;
         return (change.erase.then_some(change), Streaks::default());
     }
+
     let view = api.catalog.newest();
     if view.position != state.position {
         // A journey that the view still lacks would look as if it had been deleted.
         return (None, streaks.clone());
     }
+
     let (readings, baselines) = readings::take(&record, view.workspace(workspace), observation);
     let outcome = transitions::advance(&record, &readings, streaks, observation.now);
+
     let is_same = record.baselines.clone().unwrap_or_default() == baselines;
     change.baselines = (!is_same).then_some(baselines);
-    (change.put, change.remove) = (outcome.put, outcome.remove);
+    change.put = outcome.put;
+    change.remove = outcome.remove;
     let is_empty = is_same && change.put.is_empty() && change.remove.is_empty();
     ((!is_empty).then_some(change), outcome.streaks)
 }

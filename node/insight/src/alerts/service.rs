@@ -53,6 +53,7 @@ impl AlertsService {
         let missing = || errors::invalid_field("settings", "this field is required");
         let new =
             validate::settings(&self.api, space, request.settings.clone().ok_or_else(missing)?)?;
+
         let mut conflict = false;
         let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
             let record = state.alerts.of(space);
@@ -70,6 +71,7 @@ impl AlertsService {
             }))
         });
         changed.await.map_err(errors::not_changed)?;
+
         if conflict {
             let why = "someone else has changed the alert settings; reload them and try again";
             return Err(with_reason(Code::Aborted, "conflict", why));
@@ -91,6 +93,7 @@ impl AlertsService {
             return Err(with_reason(Code::FailedPrecondition, "refused", why));
         }
         api.require_sending(space, "the test notification")?;
+
         let content = &Content::test(api, space);
         let now = clock::wall().0;
         let send = |(place, to): (usize, v1::AlertRecipient)| async move {
@@ -110,6 +113,7 @@ impl AlertsService {
                 error,
             }
         };
+
         let sending = recipients.into_iter().enumerate().map(send);
         let notifications = futures::future::join_all(sending).await;
         Ok(v1::SendTestAlertResponse { notifications })

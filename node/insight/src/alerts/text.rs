@@ -29,6 +29,7 @@ pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> 
         let prefix = if is_over { "At the peak, " } else { "" };
         format!("{prefix}{count} {noun}{plural} {verb}")
     };
+
     let (title, description) = match alert.kind() {
         AlertKind::Stalled => (
             format!("Customers are stalled in stage {name} of {group}"),
@@ -97,5 +98,6 @@ pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> 
             ),
         ),
     };
+
     Alert { title, description, ..alert.clone() }
 }

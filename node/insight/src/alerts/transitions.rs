@@ -28,8 +28,7 @@ pub(super) fn advance(
 ) -> Outcome {
     let settings = record.settings.clone().unwrap_or_default();
     let fire_after = settings.fire_after_seconds.unwrap_or(FIRE_AFTER_SECONDS);
-    let resolve_after = settings.resolve_after_seconds;
-    let resolve_after = resolve_after.unwrap_or(RESOLVE_AFTER_SECONDS);
+    let resolve_after = settings.resolve_after_seconds.unwrap_or(RESOLVE_AFTER_SECONDS);
     let mut put = Vec::new();
     let mut streaks = Streaks::new();
     let mut has_lasted = |subject: &Subject, seconds: u32| {
@@ -108,7 +107,8 @@ fn update(alert: &mut Alert, reading: &Reading) {
 
 /// Only the recipients who were told that the alert fired are told that it resolved.
 fn resolve(alert: &mut Alert, recipients: &[AlertRecipient], now: i64) {
-    (alert.resolved_at, alert.recovering) = (Some(now), false);
+    alert.resolved_at = Some(now);
+    alert.recovering = false;
     let notifications: Vec<_> = alert
         .notifications
         .iter()

@@ -42,8 +42,8 @@ pub(super) fn settings(
     }
     let record = api.catalog.state().alerts.of(workspace);
     let old = record.settings.clone().unwrap_or_default();
-    let view = api.catalog.newest();
-    let view = view.workspace(workspace);
+    let catalog = api.catalog.newest();
+    let view = catalog.workspace(workspace);
 
     for (i, rule) in new.rules.iter().enumerate() {
         let invalid = |why: String| invalid_field(&format!("settings.rules[{i}]"), why);
@@ -100,6 +100,7 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
     if subject.len() > limits::ALERT_TEXT_BYTES || subject.contains(char::is_control) {
         return Err("the subject is too long or contains control characters".to_owned());
     }
+
     let (group, name) = match subject.split_once('/') {
         Some((group, name)) => (group, Some(name)),
         None => (subject, None),
@@ -109,6 +110,7 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             .filter(|journey| !journey.deleted)
             .ok_or_else(|| format!("there is no journey {name:?}"))
     };
+
     match (rule.kind(), name) {
         (AlertKind::Stalled, Some(stage)) => {
             let compiled = journey(group)?
@@ -164,8 +166,10 @@ fn check_recipient(
     if to.email.is_empty() == to.endpoint.is_empty() {
         return Err("expected either an email address or an endpoint".to_owned());
     }
-    let definition = view.and_then(|view| view.definitions.get(&to.endpoint));
-    let definition = definition.filter(|definition| !definition.operations.is_empty());
+
+    let definition = view
+        .and_then(|view| view.definitions.get(&to.endpoint))
+        .filter(|definition| !definition.operations.is_empty());
     if definition.is_none() && !(to.operation.is_empty() && to.inputs.is_empty()) {
         return Err(
             "only an endpoint that defines operations takes an operation and inputs".to_owned()
@@ -175,6 +179,7 @@ fn check_recipient(
         to.email = notify::check_address(&to.email)?;
         return Ok(());
     }
+
     let endpoint = view
         .and_then(|view| view.endpoints.get(&to.endpoint))
         .ok_or_else(|| notify::no_endpoint(&to.endpoint))?;
@@ -184,6 +189,7 @@ fn check_recipient(
             .entry("text".to_owned())
             .or_insert_with(|| crate::alerts::deliver::TEXT.to_owned());
     }
+
     let notice = Content::test(api, workspace).notice("test", to);
     notice.preview(&api.endpoints.sender(workspace, endpoint)).map(drop)
 }

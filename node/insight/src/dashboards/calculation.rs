@@ -38,14 +38,19 @@ impl Calculation {
     ) -> Result<Calculation, String> {
         let mut plan = Plan::new(api, card, setting)?;
         plan.is_among_events = plan.card.terms.values().any(Term::counts_events);
+
         let card = &plan.card;
         let formula = super::formula::read(card)?;
         let current: Vec<Plan> = match &formula {
             None if card.kind == Kind::Emails => emails::parts(&plan),
             None => vec![plan.clone()],
             Some(formula) => {
-                let terms = formula.names().iter().filter_map(|n| card.terms.get(n));
-                let terms = Vec::from_iter(terms.map(|term| term.card(card)));
+                let terms: Vec<Card> = formula
+                    .names()
+                    .iter()
+                    .filter_map(|name| card.terms.get(name))
+                    .map(|term| term.card(card))
+                    .collect();
                 let plans = terms.iter().map(|term| {
                     let mut plan = plan.with_card(term.clone());
                     plan.rank = (terms[0].metric(), terms[0].variable.clone());
@@ -61,6 +66,7 @@ impl Calculation {
                 plans.collect()
             }
         };
+
         // A scheduled report that is late includes the events since it was due, so the cut follows
         // the real clock.
         let now = setting.zone.to_datetime(super::now());
@@ -72,6 +78,7 @@ impl Calculation {
             Some(Ok(comparison)) => current.iter().map(|p| p.earlier(comparison)).collect(),
             _ => Vec::new(),
         };
+
         Ok(Calculation {
             discarded: current
                 .iter()
@@ -112,14 +119,17 @@ impl Calculation {
         let (current, earlier) =
             reports.split_at_checked(self.current.len()).ok_or("a report is missing")?;
         let mut table = self.table(&self.current, current)?;
+
         match (&self.comparison, self.earlier.first()) {
             (Some(Ok(comparison)), Some(plan)) => {
                 let before = self.table(&self.earlier, earlier)?;
                 table = cards::compared(table, &before, comparison, plan)?;
-                let caveat = match self.current.iter().any(Plan::awaits_later_events) {
-                    true if self.kind == Kind::Emails => ", whose emails have had more time",
-                    true => ", whose paths have had more time",
-                    false => "",
+                let caveat = if !self.current.iter().any(Plan::awaits_later_events) {
+                    ""
+                } else if self.kind == Kind::Emails {
+                    ", whose emails have had more time"
+                } else {
+                    ", whose paths have had more time"
                 };
                 table.card.comparison = Some(CardComparison {
                     period: comparison.to_string(),
@@ -135,6 +145,7 @@ impl Calculation {
             }
             _ => {}
         }
+
         let mut card = table.into_card();
         card.warnings.extend(self.discarded.iter().cloned());
         cards::format(&mut card, self.kind, &self.unit);

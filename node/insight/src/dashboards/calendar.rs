@@ -136,6 +136,7 @@ impl Period {
                 _ => Basis::Dates,
             },
         };
+
         if let Some((first, last)) = text.split_once("..") {
             let day = |text: &str| match text {
                 "" => Some(None),
@@ -150,6 +151,7 @@ impl Period {
             let basis = Basis::Dates;
             return is_ordered.then_some(Period { first, last, basis });
         }
+
         Some(match (text, text.split_once('_')) {
             ("all", _) => Period::default(),
             ("today", _) => unit(Grain::Day, 0),
@@ -157,8 +159,11 @@ impl Period {
             (_, Some(("this", name))) => unit(Grain::named(name)?, 0),
             (_, Some(("last", name))) => unit(Grain::named(name)?, -1),
             _ => {
-                let days = text.strip_suffix('d')?.parse::<i32>().ok();
-                let days = days.filter(|days| (1..=MAX_DAYS).contains(days))?;
+                let days = text
+                    .strip_suffix('d')?
+                    .parse::<i32>()
+                    .ok()
+                    .filter(|days| (1..=MAX_DAYS).contains(days))?;
                 Period {
                     first: Some(Grain::Day.shift(today, 1 - days)),
                     last: Some(today),

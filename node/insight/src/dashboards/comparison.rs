@@ -46,6 +46,7 @@ impl Comparison {
         if first > today {
             return Err("the period has not started");
         }
+
         let last = period.last.unwrap_or(today);
         let is_months = period.basis == Basis::Dates
             && first.day() == 1
@@ -60,6 +61,7 @@ impl Comparison {
             (None, Compare::Year) => 52.weeks(),
             (None, _) => (Grain::Day.between(first, last) + 1).days(),
         };
+
         let end = last.saturating_sub(distance);
         let end = if is_months { end.last_of_month() } else { end };
         let mut comparison = Comparison {
@@ -69,6 +71,7 @@ impl Comparison {
             cut: None,
             years: months.filter(|months| months % 12 == 0).map(|_| distance),
         };
+
         if today <= last {
             match comparison.counterpart(Grain::Day, today) {
                 Some(day) => {
@@ -178,6 +181,7 @@ mod tests {
                 .map(|compare| compared(parts[1], compare, parts[0]).expect(case).to_string());
             assert_eq!(found[..], parts[2..], "{case}");
         }
+
         for period in ["all", "..2026-01-01", "2026-03-11..2026-03-12"] {
             let found = compared(period, Compare::Previous, "2026-03-10");
             assert!(found.is_err(), "{period}");

@@ -32,6 +32,7 @@ impl Plan {
         let card = &self.card;
         let setting = &self.setting;
         let mut config = json!({ "time_zone": setting.zone_name });
+
         let mut filter = card.filter.clone();
         match (card.kind, card.period_of()) {
             // These reports apply the period themselves, to the email or to the start event.
@@ -43,6 +44,7 @@ impl Plan {
         }
         set(&mut config, "filter", json!(filter));
         set(&mut config, "where", self.conditions(false));
+
         let mut exclude = Vec::from_iter(setting.exclude.iter().map(|one| json!(one)));
         // A receipt or a password reset earns no credit for a purchase.
         if self.follows_emails || card.kind == Kind::Attribution && card.messages {
@@ -50,6 +52,7 @@ impl Plan {
             exclude.push(json!({ required: "1" }));
         }
         set(&mut config, "exclude", json!(exclude));
+
         if card.variable.is_some() && !self.unit.currency.is_empty() {
             config["currency"] = json!(self.unit.currency);
         }
@@ -68,6 +71,7 @@ impl Plan {
             let as_of = Timestamp::from_second(second - second % CLOCK_STEP_SECONDS);
             config["as_of"] = json!(as_of.unwrap_or(setting.now));
         }
+
         let (key, report) = match card.kind {
             Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {
                 ("pivot", self.pivot())
@@ -97,8 +101,9 @@ impl Plan {
     /// The card's `where`, that of its term and the dashboard's filters, which must all hold. An
     /// emails card applies those that are not about emails or customers to its purchases.
     fn conditions(&self, of_purchases: bool) -> Value {
-        let own = [&self.card.conditions, &self.card.term_conditions];
-        let own = own.into_iter().filter(|one| !one.is_empty());
+        let own = [&self.card.conditions, &self.card.term_conditions]
+            .into_iter()
+            .filter(|one| !one.is_empty());
         let filters = self.setting.filters.iter().map(|one| one.conditions());
         let each = own.map(|one| json!(one)).chain(filters).filter_map(|mut one| {
             one.as_object_mut()?.retain(|name, _| self.is_of_purchases(name) == of_purchases);

@@ -202,6 +202,7 @@ impl Dashboard {
         if bytes > limit {
             return Err(format!("the dashboard has {bytes} bytes; the limit is {limit}"));
         }
+
         let dashboard: Dashboard =
             serde_saphyr::from_str(text).map_err(|error| syntax::explain(text, &error))?;
         let cards = dashboard.cards.len();
@@ -209,6 +210,7 @@ impl Dashboard {
         if cards > limit {
             return Err(format!("the dashboard has {cards} cards; the limit is {limit}"));
         }
+
         let periods = |card: &Card| 1 + usize::from(card.compared(dashboard.compare).is_some());
         let reports = |card: &Card| match card.kind {
             Kind::Emails => emails::reports(card) * periods(card),
@@ -221,6 +223,7 @@ impl Dashboard {
                 "the dashboard needs {reports} reports, one for each card or term in each period; the limit is {limit}"
             ));
         }
+
         if !text.contains("where") && dashboard.exclude.is_empty() {
             return Ok(dashboard);
         }

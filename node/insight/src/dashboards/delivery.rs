@@ -70,7 +70,8 @@ pub(crate) async fn run(api: PathsService) {
 }
 
 fn due(api: &PathsService) -> Vec<Job> {
-    let (state, now) = (api.catalog.state(), now());
+    let state = api.catalog.state();
+    let now = now();
     let due = state.dashboard_schedules.all().filter(|stored| {
         Schedule::read(stored).is_some_and(|schedule| schedule.is_due(now))
             && !state.sending.is_paused(&stored.workspace)
@@ -97,6 +98,7 @@ impl Job {
         let Some(report) = started.and_then(|schedule| schedule.latest) else {
             return Ok(());
         };
+
         let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
         let rendered = render(&self.api, &call, dashboard, Overrides::default(), report.due_at);
@@ -107,6 +109,7 @@ impl Job {
             Ok(_) => Err("some shards are unavailable, so the numbers are incomplete".to_owned()),
             Err(status) => Err(status.message().to_owned()),
         };
+
         let pending: Vec<String> = report
             .deliveries
             .iter()
@@ -120,8 +123,7 @@ impl Job {
                 self.warn(status.message());
             }
         };
-        let pending = futures::stream::iter(pending);
-        pending.for_each_concurrent(CONCURRENCY, each).await;
+        futures::stream::iter(pending).for_each_concurrent(CONCURRENCY, each).await;
         Ok(())
     }
 
@@ -135,6 +137,7 @@ impl Job {
         let Some(_sending) = self.api.membership.start_notice() else {
             return Ok(());
         };
+
         let mut claimed = None;
         let claim = self.update(|schedule| {
             if self.api.catalog.state().sending.is_paused(&self.workspace) {
@@ -147,6 +150,7 @@ impl Job {
             let is_allowed = checked.is_ok() && (is_reader || is_guest);
             // A guest who has joined gets reports only for as long as they have access.
             schedule.guests.retain(|guest| !is_reader || guest != to);
+
             let (progress, error) = match message {
                 _ if !is_allowed => {
                     (Progress::Withheld, "this person can no longer view the workspace's reports")
@@ -161,6 +165,7 @@ impl Job {
         let Some(message) = claimed else {
             return Ok(());
         };
+
         let workspace = &self.workspace;
         let name = &self.name;
         let id = format!("dashboard {workspace} {name} {} {to}", report.due_at);
@@ -171,6 +176,7 @@ impl Job {
                 (Progress::Pending, error)
             }
         };
+
         let record = |schedule: &mut Schedule| {
             advance(schedule, report, to, [Progress::Claimed, progress], &error);
         };

@@ -41,15 +41,18 @@ pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
     if result.dropped > 0 {
         body.note("Only the latest 4,096 events of each customer are counted.");
     }
+
     for card in &result.cards {
         body.card(card);
     }
+
     body.text += &format!("\nOpen the dashboard: {link}\n");
     body.html += &format!(
         r#"<p style="margin-top:28px"><a href="{}">Open the dashboard</a></p>"#,
         escape_html(link)
     );
     body.note("To change or stop this report, open the dashboard and choose Email.");
+
     let html = format!(
         r#"<!doctype html><html lang="en"><head><meta charset="utf-8"></head><body style="max-width:720px;margin:16px auto;font:14px/1.4 system-ui,sans-serif;color:#18181b">{}</body></html>"#,
         body.html
@@ -78,10 +81,12 @@ impl Body {
             self.note(&format!("This card could not be computed: {}", card.error));
             return;
         }
+
         self.note(&format!("{}; {}", card.metric, card.scope));
         if let Some(comparison) = &card.comparison {
             self.note(&comparison.text);
         }
+
         let cell = card.rows.last().and_then(|row| row.cells.last());
         if card.r#type == "number" {
             let number = cell.map(value).unwrap_or_default();
@@ -92,6 +97,7 @@ impl Body {
         } else {
             self.table(card);
         }
+
         for (term, total) in card.terms.iter().zip(cell.iter().flat_map(|c| &c.terms)) {
             let name = &term.name;
             let total = value(total);

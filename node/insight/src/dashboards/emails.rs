@@ -48,6 +48,7 @@ pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
         window: Some(window(card).to_owned()),
         ..card.clone()
     };
+
     let rates = RATES.iter().map(|(_, outcome, activities)| {
         plan.with_card(Card {
             split: Some((*outcome).to_owned()),
@@ -56,6 +57,7 @@ pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
         })
     });
     let mut parts: Vec<Plan> = rates.collect();
+
     if card.variable.is_some() {
         // Both have the same configuration, so their report is computed once.
         for metric in [Metric::Events, Metric::Sum] {

@@ -77,6 +77,7 @@ pub(super) fn select(
             };
             return Err(format!("the dashboard has no filter {title:?}; {advice}"));
         };
+
         let values = &mut filters[at].values;
         values.extend(one.values.iter().cloned());
         let count = limits::FILTER_VALUES;

@@ -51,6 +51,7 @@ pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
     let Some(source) = &card.formula else {
         return Ok(None);
     };
+
     let terms = card.terms.len();
     let limit = limits::FORMULA_TERMS;
     if terms > limit {
@@ -60,6 +61,7 @@ pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
         let why = "with a formula, `metric`, `variable` and `activities` belong to its terms; move them there";
         return Err(why.to_owned());
     }
+
     let formula = Formula::parse(source).map_err(|why| format!("the formula {}", why.message))?;
     let used = formula.names();
     if let Some(name) = used.iter().find(|name| !card.terms.contains_key(*name)) {

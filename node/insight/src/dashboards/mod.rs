@@ -118,14 +118,16 @@ pub(crate) async fn run(
         "" => dashboard.period.as_deref().unwrap_or("all"),
         period => period,
     };
-    let period = Period::read(period, zone.to_datetime(now).date());
-    let period = period.map_err(|why| errors::invalid_field("period", why))?;
+    let period = Period::read(period, zone.to_datetime(now).date())
+        .map_err(|why| errors::invalid_field("period", why))?;
+
     let mut filters =
         filters::read(&dashboard).map_err(|why| errors::invalid_field("text", why))?;
     filters::select(&mut filters, overrides.filters)
         .map_err(|why| errors::invalid_field("filters", why))?;
     filters.retain(|filter| !(overrides.only_selected && filter.values.is_empty()));
     let selected = filters.iter().filter(|filter| !filter.values.is_empty());
+
     let response = v1::RunDashboardResponse {
         title: dashboard.title().to_owned(),
         time_zone: zone_name.clone(),
@@ -143,6 +145,7 @@ pub(crate) async fn run(
         exclude: conditions::exclusions(&dashboard.exclude)
             .map_err(|why| errors::invalid_field("text", why))?,
     };
+
     // Another node may have discarded signals.
     signal_types::sync::refresh(&api.membership).await;
     let context = api.clone();
@@ -167,6 +170,7 @@ pub(crate) async fn run(
         Ok((planned, menus))
     });
     let (planned, menus) = planned.await?;
+
     let mut results = Vec::new();
     for mut reports in batches(&planned, &menus) {
         for report in &mut reports {
@@ -214,6 +218,7 @@ fn assemble(
         let own = results.by_ref().take(menu.requests.len());
         response.filters.push(menu.result(own));
     }
+
     let unknown = filters::unknown_values(&response.filters);
     let mut room = limits::DASHBOARD_RESULT_BYTES;
     for (blank, calculation) in planned {
@@ -238,6 +243,7 @@ fn assemble(
             Err(error) => v1::CardResult { error, ..blank },
         });
     }
+
     response.missing_shards.sort_unstable();
     response.missing_shards.dedup();
     response

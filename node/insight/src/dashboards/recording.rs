@@ -56,6 +56,7 @@ pub(super) async fn complete_earlier(service: paths::PathsService) {
         if !api.catalog.level().has(Feature::Recording) {
             continue;
         }
+
         let mut pending = Vec::from_iter(
             api.catalog
                 .state()

@@ -218,6 +218,7 @@ impl Schedule {
         if !self.is_due(now) {
             return;
         }
+
         let due_at = self.timing.latest_by(now);
         let has_report = self.latest.as_ref().is_some_and(|report| report.due_at == due_at);
         if self.is_misdated(now) || (has_report && self.next_at <= now) {
@@ -236,6 +237,7 @@ impl Schedule {
             });
             self.next_at = self.timing.next_after(now);
         }
+
         if let Some(report) = &mut self.latest {
             let pause = RETRY_SECONDS.get(report.attempts).copied().map(SignedDuration::from_secs);
             report.retry_at = pause.and_then(|pause| now.checked_add(pause).ok());

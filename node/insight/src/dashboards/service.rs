@@ -35,8 +35,8 @@ service!(DashboardsService {
 
 /// A stored dashboard with its position.
 fn to_proto(state: &CatalogState, stored: &CatalogDraft) -> (i32, v1::Dashboard) {
-    let read = Dashboard::read(&stored.text).ok();
-    let read = read.as_ref();
+    let parsed = Dashboard::read(&stored.text);
+    let read = parsed.as_ref().ok();
     let schedule = stored_schedule(state, &stored.workspace, &stored.journey);
     let dashboard = v1::Dashboard {
         name: stored.journey.clone(),
@@ -79,6 +79,7 @@ impl DashboardsService {
         for feature in features {
             self.api.require(feature)?;
         }
+
         let name = dashboard.dashboard.clone();
         let draft = CatalogDraft {
             workspace: space.to_owned(),
@@ -93,6 +94,7 @@ impl DashboardsService {
             ..Default::default()
         };
         drafts::validate(&draft, "dashboard")?;
+
         let api = self.api.clone();
         let of = space.to_owned();
         let checked = reading(move || {
@@ -198,6 +200,7 @@ impl DashboardsService {
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         let approved = schedule.map(|one| one.guests).unwrap_or_default();
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
+
         let overrides = Overrides {
             period: &request.period,
             time_zone: &request.time_zone,
@@ -213,6 +216,7 @@ impl DashboardsService {
         ))
         .await?;
         api.require_sending(space, "the dashboard")?;
+
         let message = &rendered.message;
         let now = dashboards::now();
         let send = |to: String| async move {
@@ -236,6 +240,7 @@ impl DashboardsService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(dashboards::saved(api, space, name)?).await?;
+
         let mut wanted = None;
         if let Some(asked) = &request.schedule {
             let timing = Timing::new(asked, dashboards::time_zone(api, space, &dashboard))?;
@@ -250,6 +255,7 @@ impl DashboardsService {
             let guests = recipients::authorize(&access, &call.caller, space, &others, approved)?;
             wanted = Some((to, guests, timing));
         }
+
         let prepare = |state: &CatalogState| {
             if state.dashboards.get(space, name).is_none() {
                 return Err(dashboards::missing(name));
@@ -266,6 +272,7 @@ impl DashboardsService {
             Ok(change.map(Change::DashboardSchedule))
         };
         api.catalog.change_unviewed(by, call.left(), prepare).await.map_err(errors::not_changed)?;
+
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         Ok(v1::ScheduleDashboardResponse {
             schedule: schedule.as_ref().map(Schedule::to_proto),

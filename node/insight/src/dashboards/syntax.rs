@@ -18,6 +18,7 @@ pub(super) fn explain(text: &str, error: &Error) -> String {
         let column = found.column;
         return format!("line {line}, column {column}: {}", found.message);
     }
+
     let place = error.location().map(|at| (at.line(), at.column()));
     let key = place.and_then(|place| key_before(text, place));
     let subject = key.map_or("this value".to_owned(), |key| format!("`{key}`"));
@@ -71,6 +72,7 @@ pub(super) fn explain(text: &str, error: &Error) -> String {
             document::with_advice(message.to_owned())
         }
     };
+
     match place {
         Some((line, column)) => format!("line {line}, column {column}: {message}"),
         None => message,
@@ -86,7 +88,7 @@ fn key_before(text: &str, (line, column): (u64, u64)) -> Option<String> {
     if line[before.len()..].starts_with(':') {
         before.push(':');
     }
-    let key = before.trim_end().strip_suffix(':')?.trim_end_matches('"');
-    let key = key.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next();
+    let before_colon = before.trim_end().strip_suffix(':')?.trim_end_matches('"');
+    let key = before_colon.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next();
     key.filter(|key| !key.is_empty()).map(str::to_owned)
 }

@@ -67,6 +67,7 @@ impl Card {
             let kind = self.kind.name();
             return Err(format!("`{key}` does not apply to {kind} cards; remove it"));
         }
+
         self.validate_source()?;
         check_period(self.period.as_deref())?;
         self.validate_comparison()?;
@@ -76,6 +77,7 @@ impl Card {
         for window in windows.chain(&self.window) {
             seconds(window)?;
         }
+
         match self.kind {
             Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => self.validate_metric(),
             Kind::Funnel | Kind::TimeToConvert => self.validate_funnel(),
@@ -196,6 +198,7 @@ impl Card {
                 "the card needs {least} to {limit} `steps`, each with an activity or a `where`"
             ),
         )?;
+
         require(
             self.step_windows.is_empty() || self.step_windows.len() + 1 == steps,
             "`step_windows` needs one entry for each step after the first; use null for no limit",
@@ -212,12 +215,14 @@ impl Card {
             self.by.iter().all(|by| Grain::named(by).is_some()),
             "a funnel's `by` must be day, week, month, quarter or year",
         )?;
+
         let split = self.split.as_deref();
         let has_property = split.is_some_and(|split| split.parse::<Property>().is_ok());
         require(
             has_property || matches!(split, None | Some("version" | "first" | "last")),
             "a funnel's `split` must be version, first, last or a property, such as event.source or vars.plan",
         )?;
+
         let Some(at) = &self.split_at else {
             return Ok(());
         };
@@ -258,6 +263,7 @@ impl Card {
             matches!(metric, Metric::Paths | Metric::Customers | Metric::Conversion),
             "a cohort card's `metric` must be paths or conversion",
         )?;
+
         let follows_customers =
             metric == Metric::Customers || self.of == Some(CohortsOf::Customers);
         require(
@@ -272,6 +278,7 @@ impl Card {
             metric != Metric::Conversion || self.returning.is_none(),
             "`return` does not apply to the metric conversion; name the conversion in `goals`",
         )?;
+
         let limit = limits::COHORT_CARD_PERIODS;
         require(
             self.periods.is_none_or(|count| (1..=limit).contains(&count)),

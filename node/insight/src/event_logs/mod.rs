@@ -158,6 +158,7 @@ impl Job {
                     continue;
                 }
             };
+
             preview.events += 1;
             customers.insert(customer);
             if !types.contains(&signal.r#type) {
@@ -178,6 +179,7 @@ impl Job {
                 spool.push(0, &row).map_err(|error| error.to_string())?;
             }
         }
+
         preview.customers = customers.len() as u64;
         let routine = reader.routine_notes();
         preview.routine_notes = routine.iter().map(|note| shortened(note)).collect();
@@ -185,8 +187,10 @@ impl Job {
         if let Some(consent) = reader.consent() {
             preview.notes.extend(consent.notes().iter().map(|note| shortened(note)));
             let (opt_outs, suppressions) = consent.pending();
-            (preview.opt_outs, preview.suppressions) = (opt_outs as u64, suppressions as u64);
+            preview.opt_outs = opt_outs as u64;
+            preview.suppressions = suppressions as u64;
         }
+
         let titles = reader.titles().filter(|(kind, _)| types.contains(*kind));
         preview.titles = titles
             .map(|(kind, title)| v1::TypeTitle { r#type: kind.to_owned(), title: title.to_owned() })
@@ -228,12 +232,14 @@ impl Job {
         {
             return Ok(());
         }
+
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().1 > 0) {
             let suppressions = consent.take_suppressions(BATCH_SIGNALS);
             if !send(v1::ConvertEventLogResponse { suppressions, ..Default::default() }) {
                 return Ok(());
             }
         }
+
         let mut rows = spool.rows()?;
         let mut next = next_signal(&mut rows)?;
         let mut signals = Vec::new();
@@ -256,6 +262,7 @@ impl Job {
                 }
             }
         }
+
         // These come last, so that a customer's history does not see an opt-out before its time.
         while let Some(consent) = consent.as_ref().filter(|consent| consent.pending().0 > 0) {
             let opt_outs = consent

@@ -93,6 +93,7 @@ async fn follow(api: &ApiContext, (workspace, name): &Key) {
         let Some(record) = current(&api.catalog.state(), workspace, name) else {
             return;
         };
+
         let read_at = clock::wall().0;
         let backlog = delivery.read(api, &record).await;
         // A handover waits for the cursor to be stored, so that the next owner repeats nothing.
@@ -102,6 +103,7 @@ async fn follow(api: &ApiContext, (workspace, name): &Key) {
         let has_more = delivery.send(api, &record, backlog, read_at).await;
         delivery.store(api, &record).await;
         drop(sending);
+
         if !has_more {
             let next = Instant::now() + delivery.pause(api, &record);
             tokio::time::sleep(SHORTEST_PAUSE).await;
@@ -149,7 +151,8 @@ impl Delivery {
         }
         let revisions = (record.revision, endpoint(api, record).put_at);
         if std::mem::replace(&mut self.revisions, revisions) != revisions {
-            (self.failures, self.not_before) = (0, None);
+            self.failures = 0;
+            self.not_before = None;
         }
         let limit = if self.is_due(Instant::now() + ROUND) && may_send(api, record) {
             PAGE_CHANGES.max(ROUND_CHANGES / u32::from(api.shards.count()))
@@ -176,6 +179,7 @@ impl Delivery {
             0 => limits::STREAM_BATCH_DEFAULT,
             size => size,
         };
+
         let mut has_advanced = false;
         let until = Instant::now() + ROUND;
         let mut expired = self.expired_period(&backlog, read_at);
@@ -183,6 +187,7 @@ impl Delivery {
             if let Some(at) = self.not_before.filter(|at| *at <= until) {
                 tokio::time::sleep_until(at).await;
             }
+
             // A stream that may not send still moves past the changes that it does not select.
             let is_open = self.is_due(until) && may_send(api, record);
             let batch = self.next_batch(&backlog, if is_open { size } else { 0 }, expired);
@@ -190,6 +195,7 @@ impl Delivery {
                 let known = self.progress.last_gap.replace(gap);
                 self.progress.gaps += u64::from(known.is_none_or(|known| known.since != gap.since));
             }
+
             let is_done = if batch.events.is_empty() && batch.gap.is_none() {
                 batch.changes > 0
             } else {
@@ -200,8 +206,10 @@ impl Delivery {
                 break;
             }
             self.advance(&mut backlog, &batch);
-            (has_advanced, expired) = (true, None);
+            has_advanced = true;
+            expired = None;
         }
+
         let has_more = backlog.rest_since.is_some() || !backlog.ready.is_empty();
         self.note_backlog(backlog, expired.is_some(), read_at);
         has_advanced && has_more
@@ -243,8 +251,7 @@ impl Delivery {
         // The horizon keeps moving. With a margin, a gap stays the same between retries and while
         // the stream catches up.
         let until = horizon + (now - horizon).max(0) / 1_000;
-        let known = progress.last_gap;
-        let known = known.filter(|gap| gap.since == since && gap.until >= horizon);
+        let known = progress.last_gap.filter(|gap| gap.since == since && gap.until >= horizon);
         (since < horizon).then_some(known.unwrap_or(EventStreamGap { since, until }))
     }
 
@@ -260,7 +267,8 @@ impl Delivery {
                 let since = change.at;
                 let until = change.at;
                 let gap = batch.gap.get_or_insert(EventStreamGap { since, until });
-                (gap.since, gap.until) = (gap.since.min(since), gap.until.max(until));
+                gap.since = gap.since.min(since);
+                gap.until = gap.until.max(until);
             }
             batch.changes += 1;
             batch.events.extend(change.events.iter().cloned());

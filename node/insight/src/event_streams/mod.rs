@@ -68,6 +68,7 @@ impl StreamsService {
         let by = actor(&request.actor)?;
         let settings = validate::settings(api, space, request.stream.clone())?;
         self.require_export(call, space)?;
+
         let obstacle = validate::obstacle(api, space, &settings.endpoint);
         let name = settings.name.clone();
         let now = clock::wall().0;
@@ -77,6 +78,7 @@ impl StreamsService {
         } else {
             shard::positions(api, call, space, None).await?.0
         };
+
         let prepare = |state: &CatalogState| {
             let record = match state.event_streams.get(space, &name) {
                 Some(old) if old.settings.as_ref() == Some(&settings) => return Ok(None),
@@ -108,8 +110,10 @@ impl StreamsService {
             let settings = Some(settings);
             Ok(Some(save(CatalogEventStream { settings, ..record })))
         };
+
         let position = api.catalog.change(by, call.left(), prepare).await;
         let behind = lagging(api, position.map_err(errors::not_changed)?, call.until).await;
+
         let mut response = self.response(space, &name)?;
         response.warnings.extend(obstacle);
         response.warnings.extend(behind.first().map(|lag| {
@@ -178,11 +182,13 @@ impl StreamsService {
         let by = actor(&request.actor)?;
         let found = self.response(space, &request.name)?.stream;
         self.require_export(call, space)?;
+
         let created_at = found.map_or(0, |info| info.created_at);
         let now = clock::wall().0;
         if request.to.is_some_and(|to| to > now) {
             return Err(errors::invalid_field("to", "expected a time in the past"));
         }
+
         let wanted = request.to.filter(|to| *to > created_at);
         let before = Some(wanted.unwrap_or(i64::MIN));
         let (targets, complete_since) = shard::positions(&self.api, call, space, before).await?;
@@ -194,6 +200,7 @@ impl StreamsService {
             );
             return Err(errors::invalid_field("to", why));
         }
+
         let state = self.api.catalog.state();
         let listed =
             state.suppression_feed.after(space, &request.name, 0).find(|change| change.at >= to);
@@ -214,6 +221,7 @@ impl StreamsService {
             progress.has_backlog = true;
             progress.gap_reported_until = 0;
         };
+
         let mut response = self.change(call, (space, &request.name), by, &rewind).await?;
         if request.to.is_some() && wanted.is_none() {
             response.warnings.push(format!(

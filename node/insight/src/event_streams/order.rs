@@ -70,6 +70,7 @@ pub(super) async fn read(
         Box::pin(shard::events(api, call, request))
     });
     let responses: Vec<_> = asked.buffered(CONCURRENT_SHARDS).collect().await;
+
     let mut backlog = Backlog::default();
     let mut pages = Vec::new();
     let mut rest = Vec::new();
@@ -87,12 +88,14 @@ pub(super) async fn read(
         }
         pages.push(Page { changes: page.changes.into(), read_up_to: page.read_up_to });
     }
+
     // The suppression list follows the shards, both in the cursor and among the pages.
     let after = cursor.get(pages.len()).map_or(0, |position| position.index);
     let limit = limit as usize * pages.len();
     let listed = api.catalog.state().suppression_feed.page(record, after, limit);
     rest.extend(listed.last().filter(|_| listed.len() >= limit).map(|c| c.at));
     pages.push(Page { changes: listed.into(), read_up_to: 0 });
+
     let mut departures = Departures::new();
     for (number, merges) in merges {
         let left = usize::from(number);
@@ -111,6 +114,7 @@ pub(super) async fn read(
             Err(status) => backlog.error = Some(unreadable(left, &status)),
         }
     }
+
     backlog.ready = interleave(&mut pages, &departures);
     let blocked = pages.iter().filter_map(|page| page.changes.front());
     backlog.rest_since = blocked.map(|change| change.at).chain(rest).min();

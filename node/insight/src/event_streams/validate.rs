@@ -24,6 +24,7 @@ pub(super) fn settings(
             "expected a lowercase letter, then letters, digits, _ and -, at most 64 bytes";
         return invalid("name", expected.to_owned());
     }
+
     for names in [&mut stream.journeys, &mut stream.types] {
         names.sort();
         names.dedup();
@@ -37,6 +38,7 @@ pub(super) fn settings(
         let why = format!("there is no event type {kind:.64}; expected one of {known}");
         return invalid("types", why);
     }
+
     if stream.batch_size > limits::STREAM_BATCH_EVENTS {
         let expected = format!("expected at most {}", limits::STREAM_BATCH_EVENTS);
         return invalid("batch_size", expected);
@@ -45,6 +47,7 @@ pub(super) fn settings(
         let expected = format!("expected at most {}", limits::STREAM_JOURNEYS);
         return invalid("journeys", expected);
     }
+
     let view = api.catalog.newest();
     let known = view.workspace_or_empty(workspace);
     let is_unknown = |name: &&String| {
@@ -55,6 +58,7 @@ pub(super) fn settings(
         let why = format!("there is no journey {name:.64}; publish it first");
         return invalid("journeys", why);
     }
+
     let Some(endpoint) = known.endpoints.get(&stream.endpoint) else {
         return invalid("endpoint", notify::no_endpoint(&stream.endpoint));
     };

@@ -63,6 +63,7 @@ pub(super) async fn add(
     let expressions: BTreeSet<&String> =
         defined.flat_map(|metric| metric.condition.iter().chain(&metric.sum)).collect();
     let expressions: Vec<String> = expressions.into_iter().cloned().collect();
+
     for experiment in experiments {
         if experiment.periods.iter().all(|p| p.metrics.is_empty()) {
             continue;
@@ -76,8 +77,7 @@ pub(super) async fn add(
             Ok(Err(status)) => status.message().to_owned(),
             Err(_) => "the history is still being read; try again shortly".to_owned(),
         };
-        let periods = experiment.periods.iter_mut();
-        for period in periods.filter(|period| !period.metrics.is_empty()) {
+        for period in experiment.periods.iter_mut().filter(|period| !period.metrics.is_empty()) {
             period.metrics_error.clone_from(&error);
         }
     }
@@ -94,14 +94,19 @@ async fn measure(
 ) -> Result<Vec<v1::ExperimentPeriod>, Status> {
     let split = &experiment.split;
     let mut periods = experiment.periods.clone();
-    let metrics = |period| of_period(journey, split, period).to_vec();
-    let metrics: Vec<Vec<Metric>> = experiment.periods.iter().map(metrics).collect();
+    let metrics: Vec<Vec<Metric>> = experiment
+        .periods
+        .iter()
+        .map(|period| of_period(journey, split, period).to_vec())
+        .collect();
+
     let found = assigned(paths, call, space, &journey.name, split, expressions).await?;
     if !found.missing_shards.is_empty() {
         return Err(Status::unavailable(
             "some shards have no owner, so their customers' history cannot be read; try again later",
         ));
     }
+
     let work = move || {
         for (period, metrics) in periods.iter_mut().zip(&metrics) {
             if metrics.is_empty() {
@@ -128,6 +133,7 @@ fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
             ));
         }
     }
+
     let measured = period.metrics.iter().take(1).flat_map(|m| &m.groups);
     for (group, measured) in period.groups.iter().zip(measured) {
         let missing = group.customers.saturating_sub(measured.customers);
@@ -138,6 +144,7 @@ fn warnings(period: &v1::ExperimentPeriod, dropped: u64) -> Vec<String> {
             ));
         }
     }
+
     if dropped > 0 {
         let text =
             "some customers have more signals than reports keep, so their oldest ones are missing";
@@ -210,6 +217,7 @@ impl<'a> Reader<'a> {
             .within
             .as_ref()
             .map_or(i64::MAX, |(span, _)| case.times[0].saturating_add(span.0));
+
         let mut total = 0.0;
         for event in 1..case.times.len() {
             let text = |column: Option<usize>| {
@@ -221,6 +229,7 @@ impl<'a> Reader<'a> {
             {
                 continue;
             }
+
             counts.signals += 1;
             let amount = match self.metric.sum {
                 Some(_) => sojourn_journey::data::reading::decimal(text(self.sum)),

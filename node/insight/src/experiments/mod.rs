@@ -47,6 +47,7 @@ impl ExperimentsService {
         if names.is_empty() {
             return Ok(v1::GetExperimentsResponse::default());
         }
+
         let (counters, _) = figures::exact(&self.api, &call, space, &journey.name).await?;
         let mut experiments: Vec<_> =
             names.into_iter().map(|name| report(space, &journey, name, &counters)).collect();

@@ -44,6 +44,7 @@ impl ExportsService {
                 return Err(errors::invalid_field("format", expected));
             }
         };
+
         let permit = self
             .downloads
             .clone()
@@ -58,6 +59,7 @@ impl ExportsService {
             rows: AtomicU64::new(0),
             progress: AtomicU64::new(0),
         };
+
         tokio::task::spawn_blocking(move || {
             let last = download.write_file(cursor, format).map(|notes| Message {
                 complete: true,
@@ -87,8 +89,8 @@ impl Download {
     fn write_file(&self, cursor: Cursor, format: TableFormat) -> Result<Vec<String>, Status> {
         let failed = |error: io::Error| Status::aborted(format!("the download failed: {error}"));
         let table = cursor.end.selection.clone().unwrap_or_default().table();
-        let columns = columns(table, cursor.level);
-        let columns = columns.iter().map(Column::from).collect();
+        let schema = columns(table, cursor.level);
+        let columns = schema.iter().map(Column::from).collect();
         let out = BufWriter::with_capacity(CHUNK_BYTES, self);
         let mut writer = TableWriter::new(format, columns, out).map_err(failed)?;
         let mut next = Some(cursor);

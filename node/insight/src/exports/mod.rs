@@ -41,6 +41,7 @@ impl ExportsService {
             "" => Position::default(),
             text => Position::decode(api, workspace, text)?.continued_by(&selection)?,
         };
+
         // A merge that had finished before the first round was adopted before the second.
         let settled = shard::indexes(api, &call, workspace).await?;
         let indexes = shard::indexes(api, &call, workspace).await?;
@@ -53,6 +54,7 @@ impl ExportsService {
             exported_at: clock::wall().0.max(previous.exported_at.saturating_add(1)),
             indexes,
         };
+
         let level = api.catalog.level().get();
         Ok(v1::StartExportResponse {
             columns: export::columns(selection.table(), level),
@@ -105,11 +107,13 @@ fn validate(
     if table == ExportTable::Merges && !selection.journeys.is_empty() {
         return invalid("journeys", "merges cannot be filtered by journey");
     }
-    if let (Some(since), Some(until)) = (selection.since, selection.until)
+    if let Some(since) = selection.since
+        && let Some(until) = selection.until
         && until <= since
     {
         return invalid("until", "the period must end after it starts");
     }
+
     let journeys = &mut selection.journeys;
     let types = &mut selection.types;
     for (field, names) in [("journeys", journeys), ("types", types)] {
@@ -120,6 +124,7 @@ fn validate(
             return invalid(field, &expected);
         }
     }
+
     let is_pattern = |pattern: &String| {
         let name = pattern.strip_suffix('*').unwrap_or(pattern);
         let is_allowed = |b: u8| b.is_ascii_alphanumeric() || b"_.-".contains(&b);
@@ -129,6 +134,7 @@ fn validate(
         let expected = "expected a signal type such as order.paid, or a prefix such as order.*";
         return invalid("types", expected);
     }
+
     let view = api.catalog.newest();
     let known = view.workspace(workspace).map(|view| &view.journeys);
     let is_known = |name: &&String| known.is_some_and(|known| known.contains_key(*name));

@@ -38,6 +38,7 @@ pub(super) async fn read(
     let shards = api.shards.count();
     let until = shard::page_deadline(call);
     let exported_at = v1::Value { kind: Some(v1::value::Kind::Timestamp(cursor.end.exported_at)) };
+
     let mut rows = Vec::new();
     let mut max_rows = size;
     let mut max_bytes = limits::EXPORT_PAGE_BYTES;
@@ -55,6 +56,7 @@ pub(super) async fn read(
         let part = shard::rows(api, call.of_shard(number), request).await?;
         max_rows = max_rows.saturating_sub(part.rows.len() as u32);
         max_bytes = max_bytes.saturating_sub(part.encoded_len() as u32);
+
         let omitted = adopted(api, call, &cursor, part.unless).await?;
         for (mut row, at) in part.rows.into_iter().zip(0..) {
             if !omitted.contains(&at) {
@@ -62,6 +64,7 @@ pub(super) async fn read(
                 rows.push(row);
             }
         }
+
         let Some(place) = part.next.or_else(|| first_place(number + 1, shards)) else {
             return Ok(Page { rows, next: None });
         };
@@ -98,6 +101,7 @@ async fn adopted(
             rows.push(row);
             handovers.push(handover);
         }
+
         for (number, (rows, handovers)) in by_shard {
             let request = v1::ListAdoptionsRequest {
                 workspace: workspace.clone(),

@@ -37,8 +37,10 @@ pub(crate) async fn at_owner<R: Rpc<Shape = Unary>>(
     + Sync
     + 'static,
 ) -> Result<R::Response, Status> {
-    let number = call.shard.filter(|number| *number < api.shards.count());
-    let number = number.ok_or_else(|| errors::invalid_field(SHARD, "expected a shard number"))?;
+    let number = call
+        .shard
+        .filter(|number| *number < api.shards.count())
+        .ok_or_else(|| errors::invalid_field(SHARD, "expected a shard number"))?;
     let shared = Arc::new(request);
     let copy = shared.clone();
     let here = move |shard: Arc<Shard>, _| {

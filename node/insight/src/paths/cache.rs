@@ -76,6 +76,7 @@ impl PathCache {
         if let Some(failure) = refused.find_map(|refusal| refusal.failure_for(needs)) {
             return Err(failure);
         }
+
         let mut all = self.tables.lock();
         let best = all
             .iter()
@@ -96,6 +97,7 @@ impl PathCache {
                 if has_room && key.fallback.is_none() {
                     has_extras |= extras::add(&mut needs, &catalogue.types(&key.workspace));
                 }
+
                 let workspace = key.workspace.as_str();
                 let columns = needs.columns.len();
                 tracing::debug!(workspace, columns, "loading an event table");
@@ -104,6 +106,7 @@ impl PathCache {
                 table
             }
         };
+
         all.insert(0, (Instant::now(), table.clone()));
         all.truncate(limits::CACHED_TABLES);
         Ok(table)

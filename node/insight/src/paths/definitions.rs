@@ -24,6 +24,7 @@ pub(crate) async fn publish(
 ) -> Result<v1::PublishDefinitionResponse, Status> {
     let space = workspace(&request.workspace)?;
     let name = super::validate(&request.text, "text").await?.paths;
+
     let mut unchanged = false;
     let change = |change| {
         Some(Change::Paths(PathsChange {
@@ -51,6 +52,7 @@ pub(crate) async fn publish(
         })))
     });
     let position = judged.await.map_err(errors::not_changed)?;
+
     // Wait for the shards, so that the caller's next signal is recorded.
     lagging(api, position, call.until).await;
     Ok(v1::PublishDefinitionResponse { definition: Some(get(api, space, &name)?), unchanged })
@@ -76,6 +78,7 @@ pub(crate) async fn change(
         }
     };
     let deletes = matches!(change, paths_change::Change::Delete(_));
+
     let mut known = true;
     let judged = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
         let paths = now.paths.get(space, name);
@@ -94,6 +97,7 @@ pub(crate) async fn change(
     if !known {
         return Err(missing(name));
     }
+
     lagging(api, position, call.until).await;
     Ok(v1::ChangeDefinitionResponse {
         definition: if deletes { None } else { Some(get(api, space, name)?) },

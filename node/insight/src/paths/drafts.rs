@@ -36,6 +36,7 @@ pub(crate) async fn put(
     } else {
         put_revised(api, call, by, id, |all, _| drafts::saving(all, draft, expected)).await?
     };
+
     Ok(v1::PutDefinitionDraftResponse {
         saved: !outcome.conflict,
         draft: outcome.current.as_deref().map(to_proto),

@@ -70,10 +70,12 @@ fn written(
         "" => "draft",
         name => name,
     };
+
     let draft = Draft::new(log, name, &along, &query.goals).ok_or_else(|| {
         let text = "no customer took these paths";
         errors::with_reason(Code::NotFound, "no_paths", text)
     })?;
+
     let checked = Journey::compile(&draft.text, &Known::default()).map_err(|problems| {
         let first = problems.first().map(ToString::to_string);
         let text =
@@ -82,6 +84,7 @@ fn written(
     })?;
     let compiled = Arc::new(checked.compiled);
     let proof = draft.prove(log, |signals| replay::stages(&compiled, signals));
+
     Ok(v1::PathDraftResponse {
         text: draft.text,
         paths: u32::try_from(draft.paths).unwrap_or(u32::MAX),

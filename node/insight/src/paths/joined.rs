@@ -30,6 +30,7 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
     for signals in shards.iter_mut().flat_map(|shard| &mut shard.signals) {
         signals.hash = homes.get(&signals.hash).map_or(signals.hash, |home| home.hash);
     }
+
     let mut groups: BTreeMap<(u64, String), Vec<Piece>> = BTreeMap::new();
     let continued = continued(shards);
     for (shard, traces) in shards.iter_mut().enumerate() {
@@ -45,6 +46,7 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
             groups.entry(group).or_default().push((shard, trace));
         }
     }
+
     let mut paths: BTreeMap<u64, Vec<(i64, Piece)>> = BTreeMap::new();
     let mut names = Names::default();
     for ((hash, execution), pieces) in groups {
@@ -53,6 +55,7 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
             home.and_then(|home| concatenate(shards, &mut names, home, pieces, with_start));
         paths.entry(hash).or_default().extend(joined);
     }
+
     let mut taken: HashMap<u64, u32> = HashMap::new();
     let unjoined = shards.iter().flat_map(|shard| &shard.customers);
     for trace in unjoined.filter(|trace| paths.contains_key(&trace.hash)) {
@@ -66,6 +69,7 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
             shards[shard].customers.push(v1::CustomerTrace { path, ..trace });
         }
     }
+
     for trace in shards.iter_mut().flat_map(|shard| &mut shard.customers) {
         trace.execution = String::new();
     }
@@ -139,6 +143,7 @@ fn concatenate(
     let (_, first) = pieces.first().filter(|(_, trace)| !is_continuation(trace))?;
     let version = first.version;
     let is_execution = !first.execution.is_empty();
+
     let mut steps: Vec<Step> = Vec::new();
     let mut changes = Vec::new();
     let mut ended_at = None;
@@ -155,6 +160,7 @@ fn concatenate(
         changes.extend(piece.changes);
         ended_at = ended_at.max(piece.ended_at);
     }
+
     changes.sort_by_key(|change| change.time);
     steps.sort_by_key(|step| step.time);
     let started = steps.first().map_or(0, |step| step.time);

@@ -82,6 +82,7 @@ async fn load(
                 groups.push(Group { key, needs, wanted: Vec::new() });
                 groups.len() - 1
             });
+
         let sources = &mut groups[at].wanted;
         let source =
             sources.iter().position(|other| other.source == one.source).unwrap_or_else(|| {
@@ -91,6 +92,7 @@ async fn load(
         sources[source].columns.extend(one.columns.iter().cloned());
         places.push((at, source));
     }
+
     let found = try_join_all(groups.into_iter().map(|group| refresh(api, call, group))).await?;
     Ok(places.iter().map(|&(group, source)| found[group][source].clone()).collect())
 }

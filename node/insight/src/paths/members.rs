@@ -51,12 +51,14 @@ fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Sta
         let text = "too many audiences are being used in path reports; try again shortly";
         return Err(errors::with_reason(Code::Unavailable, "overloaded", text));
     }
+
     let context = api.api.clone();
     let space = space.to_owned();
     let audience = audience.to_owned();
     let read = async move { member_hashes(&context, &space, &audience).await.map(Arc::new) };
     let reading = read.boxed().shared();
     lists.insert(revision, reading.clone());
+
     let api = api.clone();
     let running = reading.clone();
     tokio::spawn(async move {

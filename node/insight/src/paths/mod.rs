@@ -143,7 +143,9 @@ impl PathsService {
         if !call.forwarded && !request.definition_text.is_empty() {
             validate(&request.definition_text, "definition_text").await?;
         }
-        if let (Some(keys), false) = (&request.keys, call.forwarded) {
+        if !call.forwarded
+            && let Some(keys) = &request.keys
+        {
             let named = keys.variables.iter().map(|text| (text.clone(), text.clone()));
             sources(named.collect(), "keys.variables").await?;
         }

@@ -19,7 +19,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
-use sojourn_paths::{PathEnds, Query, SHARED_SIGNAL, report};
+use sojourn_paths::{Definition, PathEnds, Query, SHARED_SIGNAL, report};
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -70,6 +70,7 @@ pub(crate) async fn reports(
     for one in &request.reports {
         authorize(api, call, rpc::paths::Reports::PATH, space, one)?;
     }
+
     let mut all = Vec::new();
     for one in &request.reports {
         all.push(prepare(api, space, one).await);
@@ -85,6 +86,7 @@ pub(crate) async fn reports(
         }
     });
     let answers: Vec<_> = answers.collect();
+
     let mut results = Vec::new();
     let mut room = limits::REPORT_BYTES;
     for answer in join_all(answers).await {
@@ -141,6 +143,7 @@ async fn answer(
     if !coverage.has_event_values && (names_events || question.query.measure.is_some()) {
         return Err(upgrading());
     }
+
     // A person can stop an execution as converted, whatever its journey says.
     let query = &mut question.query;
     for exit in EXITS.map(|how| format!("{how}: {CONVERTED}")) {
@@ -151,6 +154,7 @@ async fn answer(
             query.goals.push(exit);
         }
     }
+
     if !audience.is_empty() {
         let members = members::of(api, call, space, &audience).await?;
         snapshot = members::only(snapshot, members).await?;
@@ -159,6 +163,7 @@ async fn answer(
         Some(report) => report?,
         None => api.cache.compute(call, move || snapshot.report(&question)).await?,
     };
+
     Ok(v1::PathReportResponse {
         report,
         positions: coverage.positions,
@@ -174,20 +179,12 @@ async fn prepare(
     request: &v1::PathReportRequest,
 ) -> Result<Prepared, Status> {
     let mut query = query(&request.config)?;
-    let text = match (&request.definition, &request.definition_text) {
-        (name, text) if name.is_empty() && text.is_empty() => None,
-        (name, text) if text.is_empty() => {
-            Some((definitions::get(api, space, name)?.text, "definition"))
-        }
-        (_, text) => Some((text.clone(), "definition_text")),
-    };
-    let mut definition = None;
-    if let Some((text, field)) = text {
-        let read = validate(&text, field).await?;
-        query = read.asked(query);
-        definition = Some(Arc::new(read));
+    let definition = load_definition(api, space, request).await?;
+    if let Some(definition) = &definition {
+        query = definition.asked(query);
     }
     sources(query.variables.clone().into_iter().collect(), "config").await?;
+
     let is_stages = !request.journey.is_empty();
     if is_stages && (definition.is_some() || request.messages) {
         let text = "a report on a journey's stages cannot also have a path definition or emails";
@@ -198,7 +195,8 @@ async fn prepare(
     let source = match &journey {
         Some(journey) => {
             if query.goals.is_empty() {
-                (query.goals, query.goals_of_journey) = (goals(journey), true);
+                query.goals = goals(journey);
+                query.goals_of_journey = true;
             }
             query.ends_of_journey = query.ends.is_none();
             query.ends.get_or_insert_with(|| ends(journey));
@@ -210,6 +208,7 @@ async fn prepare(
             messages: request.messages,
         }),
     };
+
     if !request.model.is_empty() {
         if definition.is_some() || is_stages {
             let text = "a journey can be the model for signals, but not for stages";
@@ -218,19 +217,21 @@ async fn prepare(
         let journey = journeys::published(api, space, &request.model)?;
         query.model = Some(generate::model(&journey)?);
     }
+
     let report = match request.report.as_str() {
         "" => "all",
         name => name,
     };
     report::check(report).map_err(|wrong| super::not_made(&wrong))?;
+
     let mut columns = columns(&query, journey.as_deref());
     if is_stages && query.measure.is_some() {
         columns.push((SHARED_SIGNAL.to_owned(), Column::Shared));
     }
     if request.messages {
-        let mut types = EMAIL_TYPES.iter();
-        if let Some(kind) =
-            types.find(|kind| definition.as_ref().is_some_and(|read| read.asks_for(kind)))
+        if let Some(kind) = EMAIL_TYPES
+            .iter()
+            .find(|kind| definition.as_ref().is_some_and(|read| read.asks_for(kind)))
         {
             let text = format!(
                 "the path definition has a condition on {kind}, which cannot be applied to sent emails"
@@ -245,11 +246,13 @@ async fn prepare(
             }
         }
     }
+
     let wanted =
         Wanted { source, columns: columns.iter().map(|(_, column)| column.clone()).collect() };
     if !wanted.needs().fits() {
         return Err(errors::invalid_field("config", "a report can use at most 100 properties"));
     }
+
     let view = View {
         titles: if is_stages { Vec::new().into() } else { titles::list(api, space).titles.into() },
         // A definition refers to types, and shows their titles itself.
@@ -273,6 +276,22 @@ async fn prepare(
         columns,
     };
     Ok(Prepared { wanted, question, audience: request.audience.clone() })
+}
+
+/// The path definition that the request contains or names, if any.
+async fn load_definition(
+    api: &PathsService,
+    space: &str,
+    request: &v1::PathReportRequest,
+) -> Result<Option<Arc<Definition>>, Status> {
+    let (text, field) = if !request.definition_text.is_empty() {
+        (request.definition_text.clone(), "definition_text")
+    } else if !request.definition.is_empty() {
+        (definitions::get(api, space, &request.definition)?.text, "definition")
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(Arc::new(validate(&text, field).await?)))
 }
 
 /// A warning if `start`, in microseconds since 1970, is before the history that a workspace keeps.

@@ -62,6 +62,7 @@ pub(super) async fn pages(
         async move { if only_changes { reading(read).await } else { background::run(read).await? } }
     };
     let (parts, missing) = every_shard(api, call, request, here, rpc::paths::Traces).await?;
+
     // The asking node could not receive this, and one customer's rows cannot be divided.
     if call.forwarded
         && parts.iter().any(|part| prost::Message::encoded_len(part) > rpc::RESPONSE_BYTES)
@@ -69,6 +70,7 @@ pub(super) async fn pages(
         let text = "a shard's part of this report is larger than 64 MiB; use fewer properties";
         return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
     }
+
     let is_marked = !request.definition_text.is_empty();
     let understood = |part: &v1::TracesResponse| {
         part.journey == request.journey
@@ -81,6 +83,7 @@ pub(super) async fn pages(
                     after the upgrade";
         return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
     }
+
     let mut shards: Vec<_> = parts.into_iter().flat_map(|part| part.shards).collect();
     shards.sort_by_key(|shard| shard.position.map(|position| position.shard));
     Ok((shards, missing))
@@ -100,6 +103,7 @@ fn page(
         Some(wanted) => read(wanted)?,
         None => traces(&request, read)?,
     }];
+
     // Nodes of earlier releases expect values rather than their changes, and clients need no more
     // unless traces are joined.
     if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {

@@ -101,6 +101,7 @@ impl Snapshot {
                 }),
             };
             let mut found = found.map_err(|wrong| not_made(&wrong))?;
+
             let warnings = match report.as_str() {
                 "warnings" => Some(&mut found),
                 _ => found.get_mut("warnings"),
@@ -111,6 +112,7 @@ impl Snapshot {
                     json!({ "kind": "expired_history", "message": message, "affects_filter": false })
                 }));
             }
+
             let text = found.to_string();
             if text.len() > limits::REPORT_BYTES {
                 let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";

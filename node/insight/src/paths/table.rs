@@ -235,6 +235,7 @@ impl Table {
         request.workspace.clone_from(&self.key.workspace);
         // Without links, traces leave out repeated values.
         state.paging.links = self.key.links || self.key.fallback.is_some();
+
         while is_wanted() {
             // With too little time, a shard would seem to have no owner.
             if call.left() < call.within / 2 {
@@ -246,6 +247,7 @@ impl Table {
             if request.table.is_some() && pages.iter().any(|shard| shard.table.is_none()) {
                 return Err(Failure::NoRows);
             }
+
             let is_exact =
                 pages.iter().all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
             let coverage = Coverage {
@@ -260,6 +262,7 @@ impl Table {
                     None => paging.cursors.remove(&number_of(shard)),
                 };
             }
+
             if pages.iter().any(has_news) {
                 let table = self.clone();
                 state = background::run(move || {
@@ -270,11 +273,13 @@ impl Table {
                 })
                 .await?;
             }
+
             let percent = percent_read(&paging, count);
             let bytes = state.records.bytes();
             state.paging = paging;
             self.percent_read.store(percent, Relaxed);
             self.record_bytes.store(bytes, Relaxed);
+
             let expected = bytes.saturating_mul(100) / percent.max(1) as usize;
             if self.has_extras && expected > api.cache.memory_bytes / 2 {
                 return Err(Failure::NoRoomForExtras);
@@ -284,6 +289,7 @@ impl Table {
                 // Logs take about as much again, and as much once more while they are updated.
                 return Err(Failure::TooLarge(expected.saturating_mul(3)));
             }
+
             if is_exact {
                 self.is_loaded.store(true, Relaxed);
                 return Ok((state, coverage));
@@ -327,6 +333,7 @@ impl Table {
     ) -> Result<Vec<Current>, Failure> {
         let mut needs = Needs::default();
         let is_wider = wanted.iter().all(|one| needs.widen(&one.needs())) && needs != self.needs;
+
         let known: Option<Vec<_>> = wanted.iter().map(|one| self.logs.current(one)).collect();
         let snapshots = match known {
             Some(snapshots) => snapshots,
@@ -340,6 +347,7 @@ impl Table {
                 .await?
             }
         };
+
         let sizes = snapshots.iter().map(|snapshot| snapshot.log.bytes());
         // An update, a definition or a filter copies one log.
         let copy = sizes.clone().max().unwrap_or(0);
@@ -352,10 +360,12 @@ impl Table {
             }
             return Err(Failure::TooLarge(needed));
         }
+
         if coverage.missing_shards.is_empty() {
             api.cache.supersede(self);
         }
         api.cache.trim();
+
         let mut all = Vec::new();
         for snapshot in snapshots {
             all.push(Current {

@@ -54,6 +54,7 @@ impl ViewsService {
         let space = workspace(&request.workspace)?;
         validate(request)?;
         let by = actor(&request.actor)?;
+
         let mut conflict = false;
         let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
             let views = &state.views;
@@ -80,6 +81,7 @@ impl ViewsService {
             })))
         });
         changed.await.map_err(errors::not_changed)?;
+
         let views = self.api.catalog.views();
         Ok(v1::PutViewResponse {
             saved: !conflict,

@@ -20,6 +20,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         credited["model"] = json!(model);
         json!({ "credited": credited })
     };
+
     let row =
         |heading: CardHeading, conversions: CardCell, condition: &Value, value: Option<f64>| {
             let mut cells = vec![conversions];
@@ -50,6 +51,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         let paths = cases("total", key).unwrap_or_default();
         cell(Some(conversions as f64), CardUnit::Count, records(Some(paths), condition))
     };
+
     let mut rows = Vec::new();
     let mut keys = Vec::new();
     for (channel, credit) in credits {
@@ -72,6 +74,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
             value,
         ));
     }
+
     let unattributed = report.unattributed.unwrap_or_default();
     if unattributed > 0 {
         keys.push(Key::Unattributed);
@@ -83,6 +86,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
             values.and_then(|values| values.unattributed),
         ));
     }
+
     let converted = json!({ "credited": { "all": true } });
     // The report's totals cover only the conversions that have a channel.
     let attributed = report.conversions as u64;
@@ -91,13 +95,13 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     rows.push(row(total(), conversions, &converted, value));
     keys.push(Key::Total);
 
-    let variable = plan.card.variable.iter();
-    let value = variable.map(|variable| named(format!("Sum of {}", short_name(variable))));
+    let value_column =
+        plan.card.variable.iter().map(|variable| named(format!("Sum of {}", short_name(variable))));
     let name = MODELS.iter().find(|(key, _)| *key == model);
     let card = CardResult {
         metric: format!("Conversions by channel, {} model", name.map_or(model, |(_, name)| *name)),
         row_heading: plan.card.channel.as_deref().map_or_else(|| "Channel".to_owned(), short_name),
-        columns: std::iter::once(named("Conversions")).chain(value).collect(),
+        columns: std::iter::once(named("Conversions")).chain(value_column).collect(),
         rows,
         ..Default::default()
     };

@@ -53,6 +53,7 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
         .map(|cohort| Progress::new(cohort, metric))
         .collect::<Result<Vec<_>, _>>()?;
     let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max().unwrap_or_default();
+
     let row = |cohort: &Progress<'_>| {
         let bounds = cohort.bounds;
         let members = members(plan, json!({ "from": bounds[0], "to": bounds[1] }));
@@ -70,6 +71,7 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
         let cells = std::iter::once(count(cohort.size, &members)).chain((0..periods).map(cell));
         CardRow { heading: Some(headings::period(plan, grain, day)), cells: cells.collect() }
     };
+
     let mut rows: Vec<CardRow> = cohorts.iter().map(row).collect();
     let mut notes = Vec::new();
     if !rows.is_empty() {
@@ -90,6 +92,7 @@ pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
             ));
         }
     }
+
     let later = (0..periods).map(|at| named(format!("{} {at}", headings::title(unit))));
     let keys = (Key::ordinals(rows.len()), Key::ordinals(1 + periods));
     let card = CardResult {

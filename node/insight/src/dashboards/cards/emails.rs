@@ -16,6 +16,7 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
     let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), tables.last()) else {
         return Err("a report is missing".to_owned());
     };
+
     let card = &plan.card;
     let mut rows = Axis::default();
     for table in tables {
@@ -41,6 +42,7 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
         ));
     }
     notes.extend(last.card.notes.iter().cloned());
+
     // The other parts would only repeat these, or report that no email has failed.
     let mut warnings = sent.card.warnings.clone();
     let of_revenue = last.card.warnings.iter();
@@ -51,6 +53,7 @@ pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<
     if all.last().is_some_and(|total| total[1].value == Some(0.0)) {
         warnings.push(UNOPENED.to_owned());
     }
+
     let row_heading = match card.by.as_deref().unwrap_or_default() {
         "event.full_name" => "Message".to_owned(),
         "event.journey" => "Journey".to_owned(),
@@ -78,6 +81,7 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
         let found = table.cell(row(part), table.columns.finder()(column));
         found.cloned().unwrap_or_default()
     };
+
     let mut cells = vec![find(0, &Key::Total)];
     for (part, table) in tables.iter().enumerate() {
         let mut total = find(part, &Key::Total);
@@ -90,6 +94,7 @@ fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
             cells.push(total);
             continue;
         }
+
         let counted = find(part, &Key::Value("1".to_owned()));
         let rate = counted
             .value

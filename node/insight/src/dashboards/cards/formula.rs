@@ -30,10 +30,12 @@ pub(in crate::dashboards) fn combined(
         check_size(&rows, &columns, 1 + formula.names().len())?;
         tables.push(table);
     }
+
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     if plan.card.split.is_none() {
         columns = Axis(vec![(Key::Total, named(&text))]);
     }
+
     let places: Vec<(Vec<Place>, Vec<Place>)> = tables
         .iter()
         .map(|table| (table.rows.places(&rows), table.columns.places(&columns)))
@@ -47,6 +49,7 @@ pub(in crate::dashboards) fn combined(
     };
     let row = |row: usize| (0..columns.0.len()).map(|column| at(row, column)).collect();
     let cells: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
+
     let mut ranked = Vec::from_iter(rows.0.into_iter().zip(cells));
     let size =
         |cells: &[CardCell]| cells.last().and_then(|total| total.value).map_or(-1.0, f64::abs);
@@ -93,7 +96,9 @@ fn evaluate<'a>(formula: &Formula, terms: impl Iterator<Item = Option<&'a CardCe
 fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
     let mut missing = Vec::new();
     for (before, after) in axis.keys().zip(axis.keys().skip(1)) {
-        if let (Key::Period(grain, first), Key::Period(_, end)) = (before, after) {
+        if let Key::Period(grain, first) = before
+            && let Key::Period(_, end) = after
+        {
             let days = (1..).map(|count| grain.shift(*first, count)).take_while(|day| day < end);
             let entry = |day| (Key::Period(*grain, day), headings::period(plan, *grain, day));
             missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));

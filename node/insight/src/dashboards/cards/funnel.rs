@@ -97,6 +97,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
             } else {
                 cells.extend(stopped.iter().map(|_| CardCell::default()))
             }
+
             let median = report.steps.get(step).and_then(|step| step.from_prev.as_ref()?.median);
             let condition = overall.condition("reached", step);
             let timed = median.and_then(|_| records(Some(overall.reached[step]), &condition));
@@ -104,6 +105,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
             let heading = Some(heading);
             CardRow { heading, cells }
         };
+
         let mut columns = vec![named("Reached"), named("Of first step")];
         columns.extend(stopped.iter().cloned());
         columns.push(named("Median time from previous step"));
@@ -125,11 +127,12 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
         let heading = Some(heading);
         CardRow { heading, cells }
     };
-    let found = match card.by {
+
+    let breakdown = match card.by {
         Some(_) => &report.periods,
         None => &report.groups,
     };
-    let found = found.as_deref().unwrap_or_default();
+    let found = breakdown.as_deref().unwrap_or_default();
     let entries: Vec<AxisEntry> = found.iter().map(|group| group.entry.clone()).collect();
     let mut rows = Vec::new();
     let groups = headings::groups(plan, axis, &entries);
@@ -141,6 +144,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
         rows.push(row(group.heading.clone(), &counts));
     }
     rows.push(row(total(), &overall));
+
     let repeated = |unit: &String| {
         format!(
             "{} count once in each {unit} in which they entered, and once in the total",

@@ -67,6 +67,7 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
         (None, _) if grain.is_some() => Key::Earlier(days.first().copied()),
         (None, _) => Key::Others(keys.iter().filter_map(|one| one.key.clone()).collect()),
     };
+
     let mut groups = Vec::new();
     for (index, key) in keys.iter().enumerate() {
         let group = Group {
@@ -86,6 +87,7 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
             _ => groups.push(group),
         }
     }
+
     let Some(grain) = grain else {
         return groups;
     };

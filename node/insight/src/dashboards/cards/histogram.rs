@@ -19,6 +19,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
         condition
     };
     let of_all = |paths: u64, condition: &Value| share((paths, condition), (times.n, &converted));
+
     let mut rows = Vec::new();
     let mut keys = Vec::new();
     let mut so_far = 0;
@@ -36,6 +37,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
             ],
         });
     }
+
     keys.push(Key::Total);
     rows.push(CardRow {
         heading: Some(total()),
@@ -46,6 +48,7 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Result<Table, String> {
             cell(times.median, CardUnit::Seconds, records(Some(times.n), &converted)),
         ],
     });
+
     let columns = ["Converted", "Share", "Cumulative", "Median time"].map(named);
     let card = CardResult {
         metric: format!(

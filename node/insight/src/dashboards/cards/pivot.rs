@@ -17,6 +17,7 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
     if card.metric() == Metric::Conversion && overall.is_some_and(|cell| cell.converted.is_none()) {
         return Err(NO_GOAL.to_owned());
     }
+
     let groups = |axis: &Option<String>, keys: &[AxisEntry]| match axis {
         Some(axis) => headings::groups(plan, axis, keys),
         None => Vec::new(),
@@ -38,6 +39,7 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
             cells: split.chain([all]).collect(),
         }
     };
+
     let metric = label(plan);
     let last = match card.split {
         Some(_) => total(),
@@ -93,9 +95,11 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
         cell["metric"] = json!(metric);
         json!({ "cell": cell })
     };
+
     let paths = found.map_or(0, |found| found.cases);
     let amounts = found.and_then(|found| found.value.as_ref());
     let valued = || records(Some(amounts.map_or(0, |amounts| amounts.n)), &condition("value"));
+
     match plan.card.metric() {
         Metric::Paths => count(paths, &condition("cases")),
         Metric::Customers => {
@@ -190,11 +194,11 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
             Some(AmountRule::Carried) | None => None,
         });
     }
+
     let counts_events =
         plan.counts_events() || report.amount_rule.is_some_and(|rule| rule != AmountRule::Path);
     let mut properties = card.selecting_properties();
-    let filters = plan.setting.filters.iter();
-    properties.extend(filters.map(|filter| filter.property.clone()));
+    properties.extend(plan.setting.filters.iter().map(|filter| filter.property.clone()));
     properties.retain(|property| matches!(property, Property::Variable(_)));
     notes.extend(properties.iter().map(|variable| {
         if counts_events {
@@ -203,15 +207,23 @@ fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
             format!("{variable} is the newest value of each path")
         }
     }));
-    let (Some(all), noun) = (&report.all.all, noun(plan).to_lowercase()) else {
+
+    let Some(all) = &report.all.all else {
         return notes;
     };
     if card.metric() == Metric::DropOffs {
+        let noun = noun(plan).to_lowercase();
         notes.extend(match all.in_progress {
-Some(0) => None,
-Some(running) => Some(format!("{noun} that are still in progress ({running}) are not drop-offs")),
-None => Some("paths in this data source have no end, so those that have not converted drop off at their latest event".to_owned()),
-});
+            Some(0) => None,
+            Some(running) => {
+                Some(format!("{noun} that are still in progress ({running}) are not drop-offs"))
+            }
+            None => Some(
+                "paths in this data source have no end, so those that have not converted drop off \
+                 at their latest event"
+                    .to_owned(),
+            ),
+        });
     }
     if let Some(merged) = all.merged
         && matches!(card.metric(), Metric::DropOffs | Metric::Conversion)

@@ -85,6 +85,7 @@ fn matched(
         let is_group = |key: &Key| !key.is_remainder() && !matches!(key, Key::Period(..));
         axis.merge(earlier.0.iter().filter(|(key, _)| is_group(key)).cloned());
     }
+
     let in_current = current.finder();
     let in_earlier = earlier.finder();
     let mut matches = Vec::new();

@@ -20,6 +20,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     let has_unit = |column: usize| value_column.is_none_or(|only| column == only);
     // Programs read these texts, so cards that use neither keep writing each number on its own.
     let is_plain = *unit == Unit::default() && card.terms.is_empty();
+
     let mut columns = vec![Values::default(); card.columns.len()];
     let mut terms = vec![Values::default(); card.terms.len()];
     for row in &mut card.rows {
@@ -33,6 +34,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
             });
         }
     }
+
     // Columns with the same unit show the same metric, so they share a format too.
     let group =
         |column: usize| (columns[column].unit, (kind == Kind::Attribution).then_some(column));
@@ -55,6 +57,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     });
     let formats: Vec<CardFormat> = formats.collect();
     let of_terms: Vec<CardFormat> = terms.iter().map(Values::format).collect();
+
     for row in &mut card.rows {
         for (cell, format) in row.cells.iter_mut().zip(&formats) {
             both_periods(cell, |cell| {
@@ -67,6 +70,7 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
             cell.change_text = change(cell, format).unwrap_or_default();
         }
     }
+
     for (heading, format) in card.columns.iter_mut().zip(formats) {
         heading.format = Some(format);
     }

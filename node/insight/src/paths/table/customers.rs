@@ -111,16 +111,19 @@ impl<'a> Customers<'a> {
             };
             if record.has_one_key { add(record.rows()) } else { split(record.rows(), add) }
         }
+
         sorted.sort_unstable_by_key(|(prefix, ..)| *prefix);
         for tied in sorted.chunk_by_mut(|a, b| a.0 == b.0) {
             tied.sort_by_cached_key(|(.., member)| (member.key().1, member.hash));
         }
+
         let mut merged_into: HashMap<u64, u32> = HashMap::default();
         for (at, (_, has_links, member)) in (0..).zip(&sorted) {
             if *has_links {
                 merged_into.extend(member.links().map(|linked| (linked, at)));
             }
         }
+
         let members = Vec::from_iter(sorted.into_iter().map(|(.., member)| member));
         let home = |at: u32| {
             let next = |at: &u32| merged_into.get(&members[*at as usize].hash).copied();
@@ -198,6 +201,7 @@ mod tests {
             page.hashes.push(hash);
             page.rows.push(bytes.into());
         }
+
         let mut records = Records::default();
         records.add(Vec::new(), page);
         let customers = Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));

@@ -158,10 +158,12 @@ fn execution_rows(
         time: started,
     };
     header.write(rows);
+
     let input = |time, values: Vec<u8>, rows: &mut Vec<u8>| {
         Row::Input { time, values: Values(&values) }.write(rows)
     };
     input(i64::MIN, newest(trace), rows);
+
     // A continuation may have received signals before its first move.
     let since = if trace.version == 0 { i64::MIN } else { started };
     let during = since..=trace.ended_at.unwrap_or(i64::MAX);

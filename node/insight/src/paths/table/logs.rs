@@ -86,11 +86,13 @@ impl Logs {
         if let Some(snapshot) = self.current(&wanted) {
             return snapshot;
         }
+
         let records = contents.records;
         let renames = match &wanted.source {
             Source::Stages(source) => stages::renames(records, source),
             _ => Renames::new(),
         };
+
         let is_same = |built: &mut Built| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
         let widen =
@@ -101,6 +103,7 @@ impl Logs {
             wanted.columns.extend(old.wanted.columns.iter().cloned());
             is_usable
         });
+
         // The old views and reports are freed before the log is copied.
         let log = match old.map(|old| (old.snapshot.log.clone(), old.changed)) {
             Some((old, changed)) => {
@@ -124,6 +127,7 @@ impl Logs {
             Some(widen) => widen(log),
             None => Snapshot::new(log),
         });
+
         let mut all = self.0.lock();
         if all.len() >= limits::CACHED_LOGS {
             all.remove(0);

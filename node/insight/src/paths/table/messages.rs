@@ -37,6 +37,7 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
     for event in &mut events {
         classify(event, workspace);
     }
+
     let mut rows = Vec::new();
     for email in fold(events)
         .iter()
@@ -55,6 +56,7 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
                 fields,
             });
         };
+
         let outcomes = [
             ("opened", email.opened_at),
             ("clicked", email.clicked_at),
@@ -67,6 +69,7 @@ pub(super) fn rows(mut events: Vec<v1::MessageEvent>, workspace: &WorkspaceView)
         add(OPENED, email.opened_at, &[]);
         add(CLICKED, email.clicked_at, &[]);
     }
+
     rows.sort_by_key(|row| row.time);
     rows
 }

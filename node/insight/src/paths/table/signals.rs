@@ -50,11 +50,13 @@ pub(super) fn write(
     let naming = Naming::new(source, writer.needs);
     let is_replaced = |name: &String| source.messages && messages::replaces(name);
     let replaced: Vec<bool> = writer.names.iter().map(is_replaced).collect();
+
     let mut signals = Vec::new();
     for customer in customers.iter() {
         collect(customer, &mut signals);
-        let emails = if source.messages { emails(customer, workspace) } else { Vec::new() };
-        let mut emails = emails.iter().peekable();
+        let email_rows = if source.messages { emails(customer, workspace) } else { Vec::new() };
+        let mut emails = email_rows.iter().peekable();
+
         writer.start_case();
         for &(time, name, values) in &signals {
             while let Some(email) = emails.next_if(|email| email.time < time) {
@@ -105,9 +107,9 @@ pub(super) fn write_assigned(
     split: &str,
 ) {
     let column = writer.event_columns.iter().position(|column| **column == Column::CountedGroup);
-    let (Some(column), Ok(assigned)) = (column, writer.log.activity(ASSIGNED)) else {
-        return;
-    };
+    let Ok(assigned) = writer.log.activity(ASSIGNED) else { return };
+    let Some(column) = column else { return };
+
     let names = writer.names;
     let mut signals = Vec::new();
     let mark = format!("{journey} {split}");
@@ -131,11 +133,13 @@ pub(super) fn write_assigned(
         let Some((since, version, group)) = counted.min() else {
             continue;
         };
+
         collect(customer, &mut signals);
         writer.start_case();
         writer.rows.set(column, writer.log.value(group));
         writer.rows.add(step(assigned, since));
         writer.rows.end_signal();
+
         for &(time, name, values) in &signals {
             if time <= since && !{ values }.any(|value| value == (AFTER_SPLIT, mark.as_str())) {
                 continue;
@@ -209,10 +213,12 @@ impl<'a> Naming<'a> {
         if self.only.as_ref().is_some_and(|only| *only != transition.to_lowercase()) {
             return None;
         }
+
         let mut kind = Cow::Borrowed(kind);
         if self.with_transition && !transition.is_empty() {
             kind = format!("{kind}+{transition}").into();
         }
+
         let holds = |stage: u32| {
             self.conditions
                 .iter()
@@ -223,6 +229,7 @@ impl<'a> Naming<'a> {
             Cow::Owned(marked) => Some(marked),
             Cow::Borrowed(_) => None,
         });
+
         let start = text(self.start).and_then(|text| Time::parse(text).ok());
         Some((marked.map_or(kind, Cow::Owned), start.map(|start| start.0)))
     }

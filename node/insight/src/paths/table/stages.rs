@@ -29,6 +29,7 @@ pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
             targets.entry(mapping.from).or_default().insert(mapping.to);
         }
     }
+
     // A stage may have been renamed several times, and different executions may have taken
     // different steps.
     let resolve = |from: usize| {
@@ -99,6 +100,7 @@ pub(super) fn write(
     for (from, to) in renames {
         writer.rename(*from, *to);
     }
+
     let members = || customers.iter().flat_map(|customer| customer.members());
     let all = || members().flat_map(|member| pieces(member, journey));
     // The pieces of the executions that moved to another record in a merge, in order.
@@ -114,6 +116,7 @@ pub(super) fn write(
             pieces.sort_by_key(|piece| (piece.version == 0, piece.time));
         }
     }
+
     let mut executions: Vec<Piece<'_>> = Vec::new();
     for customer in customers.iter() {
         executions.clear();
@@ -133,6 +136,7 @@ pub(super) fn write(
         if customer.members().len() > 1 {
             executions.sort_by_key(Piece::first_visit);
         }
+
         for (path, first) in (1..).zip(&executions) {
             if [0, first.version].contains(&source.version) {
                 let pieces =
@@ -160,6 +164,7 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     // The time of the last visit, and its index among the events.
     let mut latest = i64::MIN;
     let mut current = None;
+
     for piece in pieces {
         let step = |writer: &mut Writer<'_>, name, time| {
             let activity = writer.activity(piece.member.name(name))?;
@@ -202,7 +207,9 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
                     details.extend(step(writer, name, time.max(earliest)));
                 }
                 Row::Continued(name) => {
-                    if let (Some(at), Some(step)) = (current, step(writer, name, latest)) {
+                    if let Some(step) = step(writer, name, latest)
+                        && let Some(at) = current
+                    {
                         writer.rows.steps_mut()[at].activity = step.activity;
                     }
                 }
@@ -210,6 +217,7 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
             }
         }
     }
+
     writer.rows.end_signal();
     details.into_iter().for_each(|detail| writer.rows.add_aside(detail));
 }

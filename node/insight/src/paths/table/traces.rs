@@ -33,9 +33,11 @@ pub(in crate::paths) fn traces(
     };
     let mut needs = wanted.needs();
     needs.stages = !request.journey.is_empty();
+
     let mut shard = read(&needs.to_wire())?;
     let page = shard.table.take().unwrap_or_default();
     let names = std::mem::take(&mut shard.types);
+
     let mut converter = Converter {
         request,
         names: &names,
@@ -87,6 +89,7 @@ impl<'a> Converter<'a> {
             path: 1,
             ..Default::default()
         };
+
         let request = self.request;
         let mut has_signals = false;
         let mut signals = blank.clone();
@@ -133,15 +136,18 @@ impl<'a> Converter<'a> {
                 _ => {}
             }
         }
+
         if !linked.is_empty() {
             let key = Some(v1::Identifier { name: blank.identifier, value: blank.customer });
             self.shard.linked.push(v1::LinkedRecords { key, hash, linked });
         }
         signals.trace = packed(steps, self.with_start).into();
-        match request.journey.is_empty() {
-            true if has_signals => self.shard.customers.push(signals),
-            false if !signals.changes.is_empty() => self.shard.signals.push(signals),
-            _ => {}
+        if request.journey.is_empty() {
+            if has_signals {
+                self.shard.customers.push(signals);
+            }
+        } else if !signals.changes.is_empty() {
+            self.shard.signals.push(signals);
         }
     }
 
@@ -168,6 +174,7 @@ impl<'a> Converter<'a> {
                 _ => {}
             }
         }
+
         visits.append(&mut details);
         visits.sort_by_key(|step| step.time);
         for step in &mut visits {
