@@ -167,6 +167,7 @@ impl Input {
                 description: "expected 1 to 16, the customer key first".into(),
             }]);
         };
+
         let input = Input::Signal {
             signal: Box::new(signal),
             sent: Box::new(sent),
@@ -460,8 +461,9 @@ impl Request {
     /// Like [`Self::reply`], but also passes the [encoded decision](Receipted::record) to the
     /// observer.
     pub(crate) fn reply_with_record(mut self, reply: Reply, record: Option<&[u8]>) {
-        if let (Some(observer), Input::Signal { signal, sent, .. }, Reply::Receipt(receipt)) =
-            (&self.responder.observer, &*self.input, &reply)
+        if let Some(observer) = &self.responder.observer
+            && let Input::Signal { signal, sent, .. } = &*self.input
+            && let Reply::Receipt(receipt) = &reply
         {
             observer.observe(Receipted {
                 workspace: &self.customer.workspace,
@@ -471,6 +473,7 @@ impl Request {
                 record,
             });
         }
+
         if !matches!(reply, Reply::NotOwner) || !self.go_back() {
             self.responder.give_once(reply);
         }
@@ -485,6 +488,7 @@ impl Request {
         let Some(to) = to.upgrade() else {
             return false;
         };
+
         // Keep the permit until the request is requeued, so that the customer's later requests
         // cannot overtake it.
         let permit = self.permit.take();

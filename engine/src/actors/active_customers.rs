@@ -96,6 +96,7 @@ impl Inner {
                 row.used = Instant::now();
                 let is_alone = row.in_flight.count() <= 1;
                 self.arrivals.input(&mut row.stay, &request.input, is_alone);
+
                 match std::mem::replace(&mut row.state, State::Busy(VecDeque::new())) {
                     State::Idle(customer) => customer,
                     mut state => {
@@ -111,6 +112,7 @@ impl Inner {
                 let Some(session) = &self.session else { return };
                 let mut stay = self.arrivals.woke(request.customer.hash);
                 self.arrivals.input(&mut stay, &request.input, true);
+
                 let row = Row {
                     stay,
                     in_flight,
@@ -122,6 +124,7 @@ impl Inner {
                 AwakeCustomer::new(request.customer.clone(), session.clone())
             }
         };
+
         self.ready.push(Turn { customer, request });
     }
 
@@ -139,6 +142,7 @@ impl Inner {
         if in_flight.count() > 0 {
             self.left.insert(key.clone(), in_flight);
         }
+
         let unstarted = self.ready.iter().position(|turn| turn.customer.key() == key);
         if let Some(place) = unstarted {
             self.ready.remove(place);
@@ -182,6 +186,7 @@ impl ActiveCustomers {
         for (customer, entry) in busy {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
+
         // Dropping a queued request makes its sender retry. Do that only now that `left` lists its
         // customer, or a newer request could overtake the retry.
         drop(inner);
@@ -233,10 +238,12 @@ impl ActiveCustomers {
             responder,
             reply,
         };
+
         let mut inner = self.inner.lock();
         if inner.session.is_none() || counted && inner.is_left_behind(&customer) {
             return Err(undelivered(customer, responder, Reply::NotOwner));
         }
+
         let in_flight = inner.in_flight_of(&customer);
         let permit = if counted {
             match Permit::take(&self.node_in_flight, &self.shard_in_flight, &in_flight) {
@@ -250,6 +257,7 @@ impl ActiveCustomers {
         } else {
             None
         };
+
         let request = Request { customer, input, responder, permit, decided: false };
         inner.queue(request, in_flight);
         unlock(inner);
@@ -289,14 +297,14 @@ impl ActiveCustomers {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;
         inner.awaited.retain(|key| key != customer.key());
+
         let is_current = |row: &Row| matches!(row.state, State::Busy(_));
         if failed && inner.customers.get(customer.key()).is_some_and(is_current) {
             inner.discard(customer.key());
         }
-        let (Some(session), Some(row)) = (&inner.session, inner.customers.get_mut(customer.key()))
-        else {
-            return;
-        };
+
+        let Some(session) = &inner.session else { return };
+        let Some(row) = inner.customers.get_mut(customer.key()) else { return };
         if let State::Stale(waiting) = &mut row.state {
             if waiting.is_empty() {
                 inner.customers.remove(customer.key());
@@ -306,6 +314,7 @@ impl ActiveCustomers {
             row.since = session.given();
             customer = AwakeCustomer::new(customer.key().clone(), session.clone());
         }
+
         let next = match &mut row.state {
             State::Busy(waiting) => waiting.pop_front(),
             State::Idle(_) | State::Stale(_) => None,
@@ -331,6 +340,7 @@ impl ActiveCustomers {
             let busy = inner.customers.iter().filter(|(_, row)| is_busy(row));
             inner.awaited = busy.map(|(key, _)| key.clone()).collect();
         }
+
         let is_finished = || {
             let Inner { awaited, customers, .. } = &mut *self.inner.lock();
             awaited.retain(|key| customers.get(key).is_some_and(is_busy));
@@ -339,6 +349,7 @@ impl ActiveCustomers {
         while !is_finished() {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
+
         // Decisions are applied in the order of their IDs, so waiting for the last one is enough.
         let last = self.session().and_then(|s| s.context.pending.fate_of(s.last_id()));
         if let Some(known) = last {
@@ -355,6 +366,7 @@ impl ActiveCustomers {
         if session.is_none_or(|s| s.epoch != decided.epoch) {
             return;
         }
+
         let stale: Vec<CustomerKey> = inner
             .customers
             .iter()
@@ -408,6 +420,7 @@ impl ActiveCustomers {
             Some(last) => since.max(*times.select_nth_unstable(last).1),
             None => since,
         };
+
         let passivated: Vec<_> =
             inner.customers.extract_if(|_, row| row.used <= until && row.can_passivate()).collect();
         inner.left.retain(|_, in_flight| in_flight.count() > 0);

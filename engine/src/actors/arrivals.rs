@@ -54,10 +54,9 @@ impl Arrivals {
     /// Records an input. A second signal makes the customer a regular only if it arrives on its own
     /// (`is_alone`), because adjacent rows of an import arrive together.
     pub(super) fn input(&mut self, stay: &mut Stay, input: &Input, is_alone: bool) {
-        let (Stay::Newcomer { first_signal, .. }, Input::Signal { sent, .. }) = (&mut *stay, input)
-        else {
-            return;
-        };
+        let Stay::Newcomer { first_signal, .. } = stay else { return };
+        let Input::Signal { sent, .. } = input else { return };
+
         // Compare IDs, because a signal is delivered again after its identifiers have been linked,
         // and that must not count as a second signal.
         let signal = xxhash_rust::xxh3::xxh3_64(sent.id.as_bytes());

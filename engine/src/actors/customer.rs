@@ -83,6 +83,7 @@ impl AwakeCustomer {
             Ok(false) => {}
             Err(error) => return self.respond(request, Err(error)).map(drop),
         }
+
         // If the signal comes with an offer to merge in a new identifier, decide the offer first,
         // so that both decisions usually share a log entry. If the merge fails, the router offers
         // it again.
@@ -91,6 +92,7 @@ impl AwakeCustomer {
         {
             return self.respond(request, Err(Reply::internal(error))).map(drop);
         }
+
         let erasure_guard = ErasureGuard::new(&self.state);
         if erasure_guard.applies_to(&request.input)
             && let Some(reply) = Box::pin(erasure_guard.screen(&mut request.input)).await?
@@ -99,9 +101,11 @@ impl AwakeCustomer {
             self.answer(request, reply);
             return Ok(());
         }
+
         if let Some(reply) = routed::diversion(&self.state, &request.input) {
             return self.divert(request, reply);
         }
+
         match &*request.input {
             Input::Signal { sent, .. } if sent.history() == v1::History::Last => {
                 Box::pin(self.last_of_history(request)).await
@@ -133,6 +137,7 @@ impl AwakeCustomer {
         if self.state.context.env.clock.has_lapsed() {
             Box::pin(clock::until_confirmed(&self.state.context.env.clock)).await;
         }
+
         let Some(request) = self.unless_repeated(request)? else {
             return Ok(true);
         };
@@ -145,6 +150,7 @@ impl AwakeCustomer {
             let response = first.map(|first| Response::Reply(Reply::Receipt(first)));
             return self.respond(request, response);
         }
+
         let response = match sent.for_turn() {
             _ if matches!(**sent, Input::Audiences) => Box::pin(self.refresh_audiences(sent)).await,
             Some(input) => self.take_turn(sent, input).await,
@@ -199,6 +205,7 @@ impl AwakeCustomer {
         let Err(request) = self.state.context.pending.follow(id, request) else {
             return Ok(None);
         };
+
         match self.state.first_receipt(id, request.content()) {
             Ok(None) => return Ok(Some(request)),
             Ok(Some(receipt)) => request.reply(Reply::Receipt(receipt)),

@@ -19,6 +19,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
         customers.take_ready(&mut ready, cx.waker());
         let has_started = !ready.is_empty();
         running.extend(ready.drain(..).map(|turn| take(turn, failures)));
+
         while let Poll::Ready(Some((customer, result))) = running.poll_next_unpin(cx) {
             if let Err(error) = &result {
                 tracing::error!(
@@ -29,6 +30,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
             }
             customers.end_turn(customer, result.is_err());
         }
+
         if has_started {
             bugs::panic_point("leadership");
             customers.make_room(keep);
@@ -45,6 +47,7 @@ async fn take(mut turn: Turn, failures: &Failures) -> (Box<AwakeCustomer>, Resul
         let handling = std::pin::pin!(turn.customer.handle(turn.request));
         AssertUnwindSafe(handling).catch_unwind().await
     };
+
     let result = match handled {
         Ok(result) => result.map_err(|error| error.to_string()),
         Err(panic) => {

@@ -75,6 +75,7 @@ impl Actor for ExecutionActor {
         if let Some(woken) = message.wakes_with.take() {
             *state = woken;
         }
+
         // ractor would catch the panic too, but the input would be lost with it.
         let answer = match catch_unwind(AssertUnwindSafe(|| message.answer(state.as_ref()))) {
             Ok(answer) => answer,
@@ -84,6 +85,7 @@ impl Actor for ExecutionActor {
                 return Err(Box::new(Crash { message, state, error }));
             }
         };
+
         if let Ok(decided) = &answer {
             state.clone_from(&decided.after);
         }

@@ -48,6 +48,7 @@ impl Reloads {
             let count = waiting.len().min(BATCH);
             waiting.drain(..count).unzip()
         };
+
         let shard = context.clone();
         let read_all =
             move || Vec::from_iter(hashes.iter().map(|hash| read::bucket(&*shard, *hash)));

@@ -53,6 +53,7 @@ impl Session {
             Ok(epoch) if epoch <= latest.0 => epoch,
             _ => last_at.0,
         };
+
         Session {
             term,
             node,

@@ -53,6 +53,7 @@ impl ShardArgs {
         let journey = &message.compiled.name;
         tracing::error!(shard, journey, error, "an execution's actor panicked");
         self.failures.execution.record();
+
         let status = state.as_ref().map(|execution| execution.status);
         let is_command = matches!(*message.input, Input::Command { .. });
         message.recovery = match message.recovery {
@@ -69,6 +70,7 @@ impl ShardArgs {
                 return Ok(());
             }
         };
+
         message.wakes_with = Some(state);
         let spawn = Actor::spawn_linked(None, ExecutionActor, (), myself.get_cell());
         let (actor, _) = Box::pin(spawn).await?;
@@ -90,6 +92,7 @@ impl ShardArgs {
                 // it.
                 return;
             }
+
             let mut found = Vec::new();
             let mut last = None;
             let next = state.buckets.iter_from(self.looked);
@@ -102,12 +105,14 @@ impl ShardArgs {
                     found.push((*hash, slot.clone()));
                 }
             }
+
             self.looked = match last {
                 Some(hash) => Bound::Excluded(hash),
                 None => Bound::Unbounded,
             };
             found
         };
+
         for (hash, slot) in idle {
             let bucket = match slot.open() {
                 Ok(bucket) => bucket,
@@ -116,6 +121,7 @@ impl ShardArgs {
                     continue;
                 }
             };
+
             for customer in bucket.iter().flat_map(|bucket| bucket.iter()) {
                 let who = CustomerKey::of(hash, customer);
                 let input = Arc::new(Input::Evict);
@@ -156,6 +162,7 @@ impl Actor for ShardActor {
         if let Some(session) = state.customers.session() {
             session.executions.stop_spares();
         }
+
         // Pack a limited number per tick, so that the lock does not hold up the state machine for
         // long.
         state.context.state.lock().pack_idle(idle, 4_096);

@@ -54,10 +54,9 @@ impl InFlight {
             0 => limit,
             less => less.min(limit),
         };
-        let taken = self
-            .count
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| (n < limit).then_some(n + 1));
-        taken.is_ok()
+        self.count
+            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| (n < limit).then_some(n + 1))
+            .is_ok()
     }
 
     fn release(&self) {

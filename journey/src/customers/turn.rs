@@ -136,12 +136,14 @@ fn signal(
     if delivery.only.is_some() {
         plan.parts.retain(|part| delivery.reaches(part));
     }
+
     let mut changes = Changes::new(plan.customer, moment);
     changes.change = plan.change;
     if plan.meets_hold || !changes.customer.waiting.is_empty() {
         entries::set_aside(context, signal, &mut plan.parts, &mut changes);
     }
     context.reserve(&plan.parts, moment.clock())?;
+
     changes.time_ahead = signal.time.is_some_and(|time| time > moment.at);
     changes.add_conflicts(delivery.conflicts.unwrap_or_default());
     if record.is_some()
@@ -164,6 +166,7 @@ fn signal(
     {
         return Ok(Prepared::Done(Outcome::Unrecorded(linking_notes)));
     }
+
     let recalled = recalled.map_or_else(|| context.recall(&mut changes.customer), Ok)?;
     changes.change.activity.merge(&recalled);
     changes.notes = changes
@@ -199,6 +202,7 @@ fn notice(context: &Context<'_>, mut customer: Arc<Customer>) -> Result<Prepared
         turn.touched = leaving.into_iter();
         return Ok(Prepared::Ask(turn));
     }
+
     let notice = audiences.take_notice(Arc::make_mut(&mut customer), context.moment.at);
     let unused = context.store_memberships(customer.clone());
     if let Some(notice) = notice
@@ -217,6 +221,7 @@ fn enrol(
 ) -> Result<Prepared, Need> {
     let mut changes = Changes::new(customer, context.moment);
     changes.change.activity = context.recall(&mut changes.customer)?;
+
     if let Some(record) = context.record
         && Feature::CompactBroadcasts.is_available_at(context.moment.level)
     {
@@ -227,6 +232,7 @@ fn enrol(
             changes.change.archived = Some(runs.into());
         }
     }
+
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let at = context.moment.at;
     Ok(match enrolment.plan(context.catalog, &changes.customer, at, &is_full) {
@@ -315,6 +321,7 @@ impl Turn {
             let parts = &mut self.changes.parts;
             parts.retain(|bare| (&bare.journey, &bare.instance, bare.run) != same);
         }
+
         if let Some(after) = self.customer().with_assignments(&part.journey, &part.events) {
             self.assigned = Some(Arc::new(after));
         }
@@ -357,6 +364,7 @@ impl Turn {
         {
             self.note_endings(catalog, input);
         }
+
         let mut changes = self.changes;
         let first_event = changes.parts.iter().find_map(|part| part.events.first());
         let refusal = changes.parts.first().and_then(DecisionPart::refusal);
@@ -387,6 +395,7 @@ impl Turn {
             }
             _ => {}
         }
+
         for part in &changes.parts {
             part.update_runs(&mut changes.customer);
         }

@@ -49,7 +49,7 @@ impl Shard {
 }
 
 #[test]
-fn up_to_half_of_the_allowance_stays_awake_from_the_first_signal() {
+fn new_customers_stay_awake_while_they_fill_at_most_half_of_the_limit() {
     let mut shard = Shard::default();
     for customers in [0..80, 80..160] {
         shard.send(customers.clone(), &signal("a"), true);
@@ -75,7 +75,7 @@ fn an_import_keeps_only_the_regulars_and_its_latest_customers_awake() {
 }
 
 #[test]
-fn a_customer_who_returns_during_a_flood_stays() {
+fn a_customer_with_a_second_signal_during_a_flood_stays_awake() {
     let mut shard = Shard::default();
     for round in 0..10 {
         shard.send(1_000 + 100 * round..1_100 + 100 * round, &signal("a"), true);

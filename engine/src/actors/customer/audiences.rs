@@ -48,15 +48,18 @@ impl AwakeCustomer {
         if !self.state.is_customer() {
             return Ok(Response::unchanged());
         }
+
         // While timers are held after a restore, only update memberships. A signal that has yet to
         // be resent may undo a change or move a date.
         if self.state.context.view().sending.holds_timers() {
             return self.catch_up(true).await;
         }
+
         let error = match self.take_turn(sent, turn::Input::Audiences).await {
             Err(error @ Reply::Error(_)) => error,
             response => return response,
         };
+
         // A journey could not accept the notice of the membership change, and the retry may be
         // hours away. Store the memberships anyway, so that the audience sweep can move past this
         // record.

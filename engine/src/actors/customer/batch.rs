@@ -36,6 +36,7 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
     if bugs::has(Bug::IgnoredBatchMarks) {
         return None;
     }
+
     let earlier = || "the reason was lost when the command had to be repeated".to_owned();
     match Subject::execution(batch, id).outcome(&record.customer) {
         Some(BatchOutcome::Done) => Some(Answer::Done),
@@ -87,12 +88,14 @@ impl AwakeCustomer {
         ) else {
             return Ok(Answer::Busy.into());
         };
+
         if let Operation::Enrol(enrol) = &selection.operation {
             return self.enrol(sent, record, (&view, batch, enrol), id).await;
         }
         if let Some(answer) = known_answer(record, batch.number, id) {
             return Ok(answer.into());
         }
+
         let execution = record.execution_by_id(id);
         let input = match self.batch_input(batch, &selection.operation, id, execution) {
             Ok(input) => Arc::new(input),
@@ -104,20 +107,22 @@ impl AwakeCustomer {
         let Some(execution) = execution else {
             return Ok(Answer::Skipped("it has ended".to_owned()).into());
         };
+
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
-        let response =
-            match selection.excludes(&view, &record.customer, execution, self.state.now()) {
-                Some(why) => Answer::Skipped(why.to_owned()).into(),
-                // Avoid the usual message, which quotes the reason for the hold: an erasure could not
-                // remove that from the batch's results.
-                None if holds && execution.hold.is_some() => {
-                    Answer::Refused("it is already held".to_owned()).into()
-                }
-                None => match self.targets(selection, record, execution).await? {
-                    Some(targets) => self.apply_item(batch.number, &input, &targets).await?,
-                    None => Answer::Busy.into(),
-                },
-            };
+        let exclusion = selection.excludes(&view, &record.customer, execution, self.state.now());
+        let response = match exclusion {
+            Some(why) => Answer::Skipped(why.to_owned()).into(),
+            // Avoid the usual message, which quotes the reason for the hold: an erasure could
+            // not remove that from the batch's results.
+            None if holds && execution.hold.is_some() => {
+                Answer::Refused("it is already held".to_owned()).into()
+            }
+            None => match self.targets(selection, record, execution).await? {
+                Some(targets) => self.apply_item(batch.number, &input, &targets).await?,
+                None => Answer::Busy.into(),
+            },
+        };
+
         if let Response::Reply(Reply::Link(answer)) = &response
             && execution.origin.is_some()
             && let Some(draft) = self.draft_refusal(batch, id, answer)
@@ -162,6 +167,7 @@ impl AwakeCustomer {
         if let turn::Input::Signal(delivery) = &mut input {
             delivery.only = Some(targets);
         }
+
         let draft = match self.item_turn(sent, input).await? {
             Response::Decision(draft) => draft,
             answer => return Ok(answer),
@@ -170,6 +176,7 @@ impl AwakeCustomer {
             self.let_executions_go();
             return Ok(Answer::Refused(why).into());
         }
+
         let subject = |e: &Execution| Subject::execution(batch, e.id(&self.state.me.workspace));
         let mut marks = vec![subject(&targets[0]).mark(BatchOutcome::Done)];
         if input.signal().is_some() {
@@ -193,6 +200,7 @@ impl AwakeCustomer {
         if !matches!(selection.operation, Operation::Signal(_)) {
             return Ok(Some(targets));
         }
+
         let view = self.state.context.view();
         let now = self.state.now();
         let excludes = |e: &Execution| selection.excludes(&view, &record.customer, e, now);
@@ -202,6 +210,7 @@ impl AwakeCustomer {
             targets.extend(others);
             return Ok(Some(targets));
         }
+
         let selection = selection.clone();
         let customer = record.customer.clone();
         let read = self.state.read(move |shard, hash| {
@@ -260,6 +269,7 @@ impl AwakeCustomer {
             decision => return decision,
         };
         self.let_executions_go();
+
         Ok(Response::from(match reply {
             Reply::Internal(_) => return Err(reply),
             Reply::Link(answer) => answer,
@@ -285,6 +295,7 @@ impl AwakeCustomer {
             Answer::Refused(_) => (BatchOutcome::Refused, "batch_refused"),
             _ => return None,
         };
+
         let cause = stored::cause::Cause::Command(stored::CommandCause {
             id: format!("batch/{}/{id}/result", batch.number),
             kind: kind.to_owned(),

@@ -33,6 +33,7 @@ impl CorrectedTime {
         if sent.exact_time || sent.history() != v1::History::Unspecified || is_plausible(given) {
             return None;
         }
+
         let corrected = UNITS.into_iter().find_map(|(unit, micros)| {
             let time = Time(given.checked_mul(micros).filter(|t| is_plausible(*t))?);
             let note = format!(
@@ -55,11 +56,9 @@ pub(super) fn corrected_time(
     input: turn::Input<'_>,
     now: Time,
 ) -> Option<CorrectedTime> {
-    let (Input::Signal { signal, sent, .. }, turn::Input::Signal(Delivery { only: None, .. })) =
-        (sent, input)
-    else {
-        return None;
-    };
+    let Input::Signal { signal, sent, .. } = sent else { return None };
+    let turn::Input::Signal(Delivery { only: None, .. }) = input else { return None };
+
     after_future_consent(state, signal)
         .or_else(|| CorrectedTime::of(sent, now))
         .or_else(|| as_first_received(state, signal, sent, now))
@@ -85,6 +84,7 @@ fn as_first_received(
     if signal.kind != consent::SUBSCRIBED_SIGNAL && !consent::opts_out(signal) {
         return None;
     }
+
     let view = state.context.view();
     let restored = view.restored_consent.as_ref()?;
     let time = original_time(restored, &state.me.workspace, sent)?;
@@ -92,6 +92,7 @@ fn as_first_received(
         let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
         return Some(CorrectedTime { time: consent::UNKNOWN_TIME, note: note.to_owned() });
     }
+
     // Once the deduplication window has passed, the same ID may belong to a new opt-out, which
     // must not be backdated.
     let may_be_new = now.since(Time(restored.at)) > state.context.dedup_window;

@@ -103,6 +103,7 @@ impl AwakeCustomer {
             // committed state.
             return Err(why.into());
         }
+
         self.state.take_over(&decision);
         self.state.unread = match decision.erasure() {
             Some(_) => Unread::Until(id),
@@ -110,6 +111,7 @@ impl AwakeCustomer {
             None if decision.evicts(decision.returned.is_some()) => Unread::Left(id),
             None => Unread::No,
         };
+
         let audit = request
             .responder
             .operation
@@ -134,6 +136,7 @@ impl AwakeCustomer {
         if changes.customer.audiences != *stored.unwrap_or(&Memberships::default()) {
             changes.change.audiences = Some(changes.customer.audiences.clone());
         }
+
         let view = self.state.context.view();
         let workspace = view.workspace_or_empty(&self.state.me.workspace);
         let subscribed = if workspace.streams_consent {
@@ -145,6 +148,7 @@ impl AwakeCustomer {
         } else {
             None
         };
+
         if let Some(record) = draft.record {
             if self.state.elsewhere().is_some() {
                 // The record was frozen or merged, so drop its cached signal summary. An unlinked
@@ -155,9 +159,11 @@ impl AwakeCustomer {
             self.state.known = Some(*record);
         }
         self.name_origins(&mut changes);
+
         let id = self.state.session.next_id();
         let previous = self.state.last();
         bugs::decided(id, previous);
+
         let outcome = Outcome { customer: changes.customer, executions: changes.executions };
         let traced = self.is_traced(&draft.cause, &changes.parts, workspace);
         let manual_skips = matches!(draft.cause, Cause::Command(_))
@@ -192,6 +198,7 @@ impl AwakeCustomer {
             }),
             outcome: Some(outcome),
         };
+
         if self.state.context.has(Feature::SendLog) {
             let sends =
                 send_log::sends_of(&self.state.context, self.state.known.as_ref(), &decision);
@@ -241,6 +248,7 @@ impl AwakeCustomer {
         else {
             return;
         };
+
         let executions = changes
             .executions
             .iter()
@@ -248,10 +256,12 @@ impl AwakeCustomer {
             .map(|e| (&e.journey, &e.instance, e.run, &e.origin));
         let runs = known.customer.runs.iter();
         let all = executions.chain(runs.map(|r| (&r.journey, &r.instance, r.run, &r.origin)));
+
         for part in &mut changes.parts {
             let wanted = (&part.journey, &part.instance, part.run);
-            let found = all.clone().find(|one| (one.0, one.1, one.2) == wanted);
-            part.origin = found.and_then(|one| one.3.clone());
+            let found =
+                all.clone().find(|&(journey, instance, run, _)| (journey, instance, run) == wanted);
+            part.origin = found.and_then(|(.., origin)| origin.clone());
         }
     }
 }

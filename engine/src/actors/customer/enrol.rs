@@ -58,6 +58,7 @@ fn exclusion(
     if recipients.excludes(customer, now) {
         return Some(Exclusion::Excluded.reason());
     }
+
     let broadcast = space.broadcasts.get(&enrol.broadcast)?;
     let schedule = schedule(broadcast);
     match schedule.exclusion(customer, now) {
@@ -101,6 +102,7 @@ impl AwakeCustomer {
         let Some(customer) = member.map(|record| record.customer.clone()) else {
             return Ok(());
         };
+
         let cause = messages::left_out(broadcast, &customer, why);
         let draft =
             with_marks(self.state.draft(cause, customer), vec![listed.mark(BatchOutcome::Skipped)]);
@@ -118,6 +120,7 @@ impl AwakeCustomer {
         if let Some(answer) = known_answer(record, batch.number, entry) {
             return Ok(answer.into());
         }
+
         let space = view.workspace_or_empty(&self.state.me.workspace);
         let broadcast = space.broadcasts.get(&enrol.broadcast);
         let due = broadcast.map(|broadcast| schedule(broadcast).due(&record.customer));
@@ -127,6 +130,7 @@ impl AwakeCustomer {
         let (Some(sent), Some(Input::Signal { signal, .. })) = (&sent, sent.as_deref()) else {
             return Err(Reply::internal("the signal of an enrolment is not valid"));
         };
+
         if let Some(answer) = self.settled_answer(batch, sent)? {
             return Ok(answer.into());
         }
@@ -140,12 +144,14 @@ impl AwakeCustomer {
         {
             return Ok(Answer::Busy.into());
         }
+
         let subject = |id| Subject::execution(batch.number, id);
         let excluded = exclusion(space, enrol, &record.customer, self.state.now())
             .or_else(|| self.address_exclusion(space, enrol, &record.customer))
             .or_else(|| {
                 subject(entry).outcome(&record.customer).map(|_| "left out in an earlier attempt")
             });
+
         let enrolment =
             Enrolment { audience: &enrol.audience, journey: &enrol.journey, again: enrol.again };
         let input = turn::Input::Enrol(enrolment, signal);
@@ -153,6 +159,7 @@ impl AwakeCustomer {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
             None => self.item_turn(sent, input).await?,
         };
+
         let why = match &response {
             Response::Reply(Reply::Link(Answer::Refused(why))) => Some(why.as_str()),
             _ => excluded,
@@ -163,6 +170,7 @@ impl AwakeCustomer {
         let Response::Decision(draft) = response else {
             return Ok(response);
         };
+
         let done = [subject(entry), Subject::customer(batch.number)];
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
         let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));

@@ -127,6 +127,7 @@ impl<'a> ErasureGuard<'a> {
             }
             _ => return Ok(None),
         };
+
         let now = self.state.now();
         let opts_out = consent::opts_out(signal);
         let time = CorrectedTime::of(sent, now).map(|c| c.time).or(signal.time);
@@ -134,12 +135,14 @@ impl<'a> ErasureGuard<'a> {
         if is_late && !opts_out {
             return Ok(Some(refusal()));
         }
+
         // Let a lookup for a duplicate's receipt through. The signal itself goes on to a
         // higher-priority identifier, which may belong to a live customer.
         let passes_on = routing.as_ref().is_some_and(|routing| routing.receipt_only);
         if passes_on || !(is_late || (self.state.living().is_none() && self.is_aftermath(signal))) {
             return Ok(None);
         }
+
         if opts_out {
             let remote = &self.state.context.remote;
             let at = time.unwrap_or(now);
@@ -161,6 +164,7 @@ impl<'a> ErasureGuard<'a> {
                 }
             }
         }
+
         let receipt =
             self.state.unrecorded(sent, Moment::now(now), vec![late::NOT_RECORDED.to_owned()]);
         Ok(Some(Reply::Receipt(receipt)))
@@ -179,9 +183,9 @@ impl<'a> ErasureGuard<'a> {
     /// Whether this record was erased at or after the signal's `unless_erased_since`. Only the
     /// record of the signal's first identifier counts, not one that it was merged into.
     fn was_erased_since(&self, signal: &Signal, sent: &v1::Signal) -> bool {
-        let (Some(known), Some(since)) = (&self.state.known, sent.unless_erased_since) else {
-            return false;
-        };
+        let Some(known) = &self.state.known else { return false };
+        let Some(since) = sent.unless_erased_since else { return false };
+
         // Use the time of removal, because `erased_at` is only the time of the request, and the
         // record existed until its tombstone was written.
         let removed_at = match known.late_before {
@@ -194,10 +198,9 @@ impl<'a> ErasureGuard<'a> {
     /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates
     /// a signal from before it.
     fn predates_erasure(&self, sent: &v1::Signal, time: Option<Time>) -> Result<bool, ReadError> {
-        let Some((known, Some(erased_at))) = self.state.known.as_ref().map(|k| (k, k.erased_at))
-        else {
-            return Ok(false);
-        };
+        let Some(known) = &self.state.known else { return Ok(false) };
+        let Some(erased_at) = known.erased_at else { return Ok(false) };
+
         // If the customer was erased for inactivity, refuse only signals up to the retention
         // cutoff. A newer signal that arrives late shows that they are still active, and must be
         // kept.
@@ -208,6 +211,7 @@ impl<'a> ErasureGuard<'a> {
         if time.is_some_and(|time| time <= late_until) {
             return Ok(true);
         }
+
         if self.state.now().since(erased_at) > self.state.context.dedup_window {
             return Ok(false);
         }

@@ -21,6 +21,7 @@ pub(super) async fn fetch(
     if !matches!(need, Need::Place(_)) {
         state.await_decision(state.last()).await;
     }
+
     match need {
         Need::Fill => {
             let can_wait = !input.accepts_partial_history();
@@ -69,6 +70,7 @@ async fn reserve(state: &PendingState, wanted: &Reservation) -> Result<bool, Rep
             total: total.map_or(0, |cap| cap.at_most),
         }),
     };
+
     state.context.remote.reserve_entry(reservation).await.map_err(|why| {
         let message = format!(
             "cannot reserve a place under an entry cap of journey {journey}: {why}; send the signal again"

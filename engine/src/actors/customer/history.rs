@@ -21,6 +21,7 @@ impl AwakeCustomer {
         let (signal, receipt) = self.own_request(request.input.clone());
         let (end, finished) = self.own_request(request.input.clone());
         request.decided = true;
+
         // Wait in a separate task. An ignored decision is requeued as a new request, which cannot
         // start until this turn ends.
         tokio::spawn(async move {
@@ -34,6 +35,7 @@ impl AwakeCustomer {
                 request.reply(reply);
             }
         });
+
         // If the signal was rejected, leave the timers alone: it may be resent, and must come
         // first.
         if self.decide_request(signal).await? {
@@ -49,6 +51,7 @@ impl AwakeCustomer {
             let Some(overdue) = replay.next(self.state.unsettled(), self.state.now()) else {
                 break;
             };
+
             let execution = overdue.execution.clone();
             let sent = Arc::new(match &overdue.timer {
                 Some(timer) => Input::Timer {
@@ -67,6 +70,7 @@ impl AwakeCustomer {
                 // The replay skips an execution that cannot be decided, such as a quarantined one.
                 Ok(Response::Reply(_)) | Err(_) => {}
             }
+
             if taken % TIMERS_IN_FLIGHT == 0 {
                 self.state.await_decision(self.state.last()).await;
             }

@@ -123,6 +123,7 @@ impl<'a> Linker<'a> {
         } else if let Some(reason) = unmergeable(&self.record) {
             return Ok(Answer::Refused(reason).into());
         }
+
         let mut freeze = freeze.clone();
         // A replica of an earlier release would drop these fields, and so differ from the others.
         freeze.target.take_if(|_| !self.state.context.has(Feature::CurrentAddress));
@@ -135,6 +136,7 @@ impl<'a> Linker<'a> {
         let merge = merge_from(offer.merge.clone())?;
         let freeze = need(offer.freeze.as_ref(), "the terms of an offer")?;
         let (_, expected) = merge_from(freeze.into.clone())?;
+
         if self.record.linking.adopted.contains(&merge) {
             return Ok(Answer::Yes.into());
         }
@@ -147,11 +149,13 @@ impl<'a> Linker<'a> {
         if self.record.linking.revision < expected && self.record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
+
         let theirs = if freeze.claim && offer.packed.is_empty() {
             CustomerState::new(String::new(), Customer::new(merge.0.clone()), 0)
         } else {
             packed_from(&offer.packed)?
         };
+
         let view = self.state.context.view();
         let audiences = view.workspace(&self.state.me.workspace).map(|w| &w.audiences);
         // Have the offer retried if either shard's catalog has changed since its record's audiences
@@ -162,6 +166,7 @@ impl<'a> Linker<'a> {
         {
             return Ok(Answer::Busy.into());
         }
+
         let fits = self.record.linking.revision == expected
             && self.record.linking.state == RecordState::Customer
             && exceeds_limits(&self.record.customer, &theirs.customer).is_none();
@@ -178,6 +183,7 @@ impl<'a> Linker<'a> {
                 Err(_) => tracing::error!("declined a merge because deciding it panicked"),
             }
         }
+
         self.draft_step(link_step::Step::Decline(expected), "")
     }
 
@@ -193,15 +199,18 @@ impl<'a> Linker<'a> {
         {
             return Ok(());
         }
+
         let context = &*self.state.context;
         let view = self.state.context.view();
         let workspace = view.workspace_or_empty(&self.state.me.workspace);
         let watchers = &workspace.watchers;
         let audiences = &workspace.audiences;
+
         if !watchers.is_current(&self.record.customer.activity) {
             let found = self.state.past().summary(watchers).await?;
             Arc::make_mut(&mut self.record.customer).activity.merge(&found);
         }
+
         if offer.packed.is_empty() || !context.has(Feature::WholeHistory) {
             return Ok(());
         }
@@ -211,12 +220,14 @@ impl<'a> Linker<'a> {
         {
             return Ok(());
         }
+
         if !watchers.is_current(&before.activity) {
             let mut reading = Reading::for_activity(context, watchers, &before);
             reading.include(before.key.clone());
             reading.read_others(context, &self.state.me.workspace).await.map_err(unread)?;
             Arc::make_mut(&mut theirs.customer).activity.merge(&reading.collector.activity);
         }
+
         if !audiences.is_empty() && !audiences.is_current(&before) {
             let mut reading = Reading::for_audiences(context, audiences, &theirs);
             reading.include(before.key.clone());
@@ -224,6 +235,7 @@ impl<'a> Linker<'a> {
             let fill = reading.into_fill(context, &theirs);
             audiences.catch_up(Arc::make_mut(&mut theirs.customer), fill, self.state.now());
         }
+
         if !Arc::ptr_eq(&before, &theirs.customer) {
             offer.packed = packed_to(theirs.customer, theirs.executions, theirs.last_at);
         }
@@ -242,6 +254,7 @@ impl<'a> Linker<'a> {
         let view = self.state.context.view();
         let catalog = view.workspace_or_empty(&self.state.me.workspace);
         let at = self.state.now();
+
         let link = Link {
             identifier,
             into: self.state.me.key.clone(),
@@ -250,7 +263,7 @@ impl<'a> Linker<'a> {
             cause: cause_from(freeze.cause.clone()),
         };
         let stored_link = link_to(&link);
-        let mut customer = (*self.record.customer).clone();
+
         let both = self.record.executions.iter().chain(&theirs.executions);
         // Treat a broadcast email that is being handed to the relay as already sent.
         let is_being_sent = |execution: &Execution| {
@@ -263,6 +276,7 @@ impl<'a> Linker<'a> {
             .filter(|e| !is_being_sent(e))
             .map(|e| Position::of(&self.state.me.workspace, e))
             .collect();
+
         let target = freeze.target.clone().map(identifier_from);
         let merge = Merge {
             workspace: &self.state.me.workspace,
@@ -272,11 +286,14 @@ impl<'a> Linker<'a> {
             target: target.as_ref(),
             positions: &positions,
         };
+
+        let mut customer = (*self.record.customer).clone();
         let mut adopted =
             adoption::adopt(catalog, &mut customer, &theirs.customer, &theirs.executions, &merge);
         backdate_merged_consent(&mut customer, &self.state.context.env.clock);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         catalog.audiences.merge(&mut customer, &theirs.customer, is_quiet, at);
+
         // When both customers are in the same journey, one execution ends and the other inherits
         // its state. That needs their journey versions, which this node may not have yet.
         let mut contested = both
@@ -285,6 +302,7 @@ impl<'a> Linker<'a> {
         if contested.any(|e| Catalog::version(catalog, &e.journey, e.version).is_none()) {
             return Ok(None);
         }
+
         let held: Vec<_> = both
             .filter(|e| e.status == Status::Held)
             .map(|e| e.id(&self.state.me.workspace))
@@ -295,6 +313,7 @@ impl<'a> Linker<'a> {
             }
         }
         delay_in_flight_actions(&self.state.me.workspace, &mut adopted.executions, offer, at);
+
         let step = stored::Adopt {
             link: Some(stored_link),
             packed: packed_to(Arc::new(customer), std::mem::take(&mut adopted.executions), at),
@@ -304,6 +323,7 @@ impl<'a> Linker<'a> {
         };
         let mut bytes = step.encoded_len() + self.state.returning.as_ref().map_or(0, |r| r.len());
         let mut response = self.draft_step(link_step::Step::Adopt(step), "")?;
+
         if let Response::Decision(Draft { changes, record: Some(after), .. }) = &mut response {
             changes.moment = merge.moment();
             let executions: Vec<_> = after.decidable().cloned().collect();
@@ -315,6 +335,7 @@ impl<'a> Linker<'a> {
                 changes.add_events(execution, events);
             }
         }
+
         // Leave an eighth of the limit for the decision's framing.
         Ok((bytes <= limits::DECISION_BYTES / 8 * 7).then_some(response))
     }
@@ -334,6 +355,7 @@ impl<'a> Linker<'a> {
         if let Some(answer) = self.state.elsewhere() {
             return Ok(answer.into());
         }
+
         let found = conflicts_from(found.conflicts.clone())?;
         let mut response = self.draft_step(link_step::Step::Conflicts(true), "")?;
         if let Response::Decision(Draft { changes, .. }) = &mut response {
@@ -352,12 +374,14 @@ impl<'a> Linker<'a> {
         else {
             return;
         };
+
         let view = self.state.context.view();
         let audiences = &view.workspace_or_empty(&self.state.me.workspace).audiences;
         let after = draft.record.as_ref().filter(|_| !audiences.is_empty());
         let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
             return;
         };
+
         // Initialise a new record's memberships here. It has no history to read, and the audience
         // sweep may already be past its hash.
         let is_blank = after.recent.is_empty()
@@ -394,6 +418,7 @@ fn unmergeable(record: &CustomerState) -> Option<String> {
     if !record.quarantined.is_empty() {
         return Some(format!("{key} has a quarantined execution"));
     }
+
     let packed = packed_to(record.customer.clone(), record.executions.clone(), Time(0));
     let limit = limits::DECISION_BYTES / 2;
     (packed.len() > limit).then(|| {

@@ -48,6 +48,7 @@ pub(super) async fn migration_target(
             return Err(Reply::Refused(why));
         }
     };
+
     let filled = match Backfill::new(migration, (old, &compiled), execution, context.customer) {
         Some(backfill) => run_backfill(state, backfill, context.customer, execution).await?,
         None => Filled::default(),
@@ -62,6 +63,7 @@ async fn run_backfill(
     execution: &Execution,
 ) -> Result<Filled, Reply> {
     fill_from_merged(state, &mut backfill, customer, execution).await?;
+
     state.await_decision(state.last()).await;
     let record = state.record();
     let id = execution.id(&state.me.workspace);
@@ -69,6 +71,7 @@ async fn run_backfill(
         let read = read_backfill::from_history(shard, (hash, &record), id, &mut backfill);
         Ok(read.map(|_| backfill))
     });
+
     let backfill = read.await?.map_err(|error| match error {
         ReadError::Behind { .. } => Reply::Internal(error.to_string()),
         // Retrying would not help, and would hold up the rest of a batch.
@@ -85,9 +88,9 @@ async fn fill_from_merged(
     customer: &Customer,
     execution: &Execution,
 ) -> Result<(), Reply> {
-    let (Some(origin), Some(records)) = (&execution.origin, state.context.remote.records()) else {
-        return Ok(());
-    };
+    let Some(origin) = &execution.origin else { return Ok(()) };
+    let Some(records) = state.context.remote.records() else { return Ok(()) };
+
     let mut keys = vec![origin.key.clone()];
     for key in customer.owned().chain(&customer.links.separated) {
         if !keys.contains(key) {
@@ -95,6 +98,7 @@ async fn fill_from_merged(
         }
     }
     keys.retain(|key| *key != state.me.key);
+
     for key in keys {
         let mut request = v1::TimelineRequest {
             execution: Some(v1::ExecutionRef {
@@ -105,6 +109,7 @@ async fn fill_from_merged(
             record: Some(identifier_to(&key)),
             ..Default::default()
         };
+
         loop {
             let page = records.timeline(request.clone()).await.ok_or(try_again("history"))?;
             for entry in page.entries {

@@ -15,6 +15,7 @@ use sojourn_journey::executions::decide::{Gate, Moment, PANICKED, skip};
 use sojourn_journey::executions::enter::Start;
 use sojourn_journey::executions::event::{Event, EventKind};
 use sojourn_journey::executions::execution::Execution;
+use sojourn_journey::language::compiled::Compiled;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -45,12 +46,15 @@ impl AwakeCustomer {
             let run = if pending.is_some() { key.run } else { 0 };
             DecisionPart::bare(key.journey, key.instance, run, BareFate::Refused(reason))
         };
+
         let quarantined =
             self.state.known.as_ref().and_then(|k| k.quarantine(&key.journey, instance, key.run));
         if let Some(q) = quarantined {
             let reason = format!("quarantined at log index {}: {}", q.index, q.why);
             return Ok((refused(key, reason), None));
         }
+
+        // Find the version that the execution runs on and, for a migration, its target.
         let version = start.as_ref().map(|s| s.version).or(pending.as_ref().map(|e| e.version));
         let Some(version) = version else {
             return Ok((refused(key, "it is not in memory".into()), None));
@@ -62,12 +66,17 @@ impl AwakeCustomer {
             let reason = format!("version {version} cannot be compiled by this build of Sojourn");
             return Ok((refused(key, reason), None));
         };
+
         let mut target = None;
-        if let (Some(asked), Some(execution)) = (migration::asked_by(context.input), &pending) {
+        if let Some(asked) = migration::asked_by(context.input)
+            && let Some(execution) = &pending
+        {
             let prepared =
                 migration::migration_target(&self.state, context, asked, compiled, execution);
             target = Some(Box::new(Box::pin(prepared).await?));
         }
+
+        // Transitions wait while the journey is held or the daily quota is used up.
         let allowance = context.workspace.allowance.as_ref().filter(|_| !context.moment.history);
         let reservation = allowance
             .filter(|allowance| allowance.quotas.moves_per_day > 0 && !context.touched)
@@ -80,21 +89,20 @@ impl AwakeCustomer {
             JourneyState::Active | JourneyState::Draining => Gate::Open,
         };
         let moment = Moment { gate, ..context.moment };
+
         let awake = self.executions.iter().position(|(other, _)| *other == key);
-        if let (Input::Signal { signal, .. }, Some(state), None, false) =
-            (&**context.input, &pending, &start, context.touched)
-            // If this shortcut panics, fall back to the actor, whose supervisor can recover.
-            && let Ok(Some(event)) = catch_unwind(AssertUnwindSafe(|| {
-                skip(compiled, state, context.customer, signal, moment)
-            }))
+        if start.is_none()
+            && let Some(state) = &pending
+            && let Some(event) = try_skip(&context, compiled, state, moment)
         {
             if let Some(place) = awake {
                 // Release the actor, because its state would lack this event.
-                let (_, actor) = self.executions.swap_remove(place);
-                self.state.session.executions.release(actor);
+                self.release_actor(place);
             }
             return Ok((DecisionPart::new(key, vec![event]), None));
         }
+
+        // Wake the execution if necessary, and ask its actor.
         let customer = context.customer.clone();
         let place = match awake {
             Some(place) => place,
@@ -106,6 +114,7 @@ impl AwakeCustomer {
                 self.executions.len() - 1
             }
         };
+
         let (tx, rx) = oneshot::channel();
         let decide = Decide {
             wakes_with: awake.is_none().then(|| pending.clone()),
@@ -124,14 +133,15 @@ impl AwakeCustomer {
         let Ok(answer) = rx.await else {
             return until_dropped().await;
         };
+
         let has_ended = |decided: &Decided| decided.after.as_ref().is_none_or(|e| e.is_ended());
         if self.executions[place].1.get_status() >= ActorStatus::Stopping {
             // The actor panicked, and the answer came from its replacement.
             self.executions.swap_remove(place);
         } else if matches!(&answer, Some(Ok(decided)) if has_ended(decided)) {
-            let (_, actor) = self.executions.swap_remove(place);
-            self.state.session.executions.release(actor);
+            self.release_actor(place);
         }
+
         match answer {
             Some(Ok(Decided { events, after })) => {
                 if let Some(allowance) = allowance {
@@ -145,6 +155,30 @@ impl AwakeCustomer {
             None => Ok((refused(key, PANICKED.to_owned()), None)),
         }
     }
+
+    /// Returns one execution's actor to the pool.
+    fn release_actor(&mut self, place: usize) {
+        let (_, actor) = self.executions.swap_remove(place);
+        self.state.session.executions.release(actor);
+    }
+}
+
+/// The event that records a signal as unmatched, if it cannot match in the execution's stage.
+#[inline]
+fn try_skip(
+    context: &PartContext<'_>,
+    compiled: &Compiled,
+    state: &Execution,
+    moment: Moment,
+) -> Option<Event> {
+    let Input::Signal { signal, .. } = &**context.input else { return None };
+    if context.touched {
+        return None;
+    }
+
+    // If this shortcut panics, fall back to the actor, whose supervisor can recover.
+    catch_unwind(AssertUnwindSafe(|| skip(compiled, state, context.customer, signal, moment)))
+        .ok()?
 }
 
 /// Never completes. Used when the shard's actor has stopped and the turn is about to be dropped

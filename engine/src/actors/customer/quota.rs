@@ -34,7 +34,8 @@ pub(super) fn can_wait(input: &Input, execution: &Execution) -> bool {
 
 /// Adds a note to the receipt of a signal that waits because the quota is used up.
 pub(super) fn explain_waiting(workspace: &WorkspaceView, input: &Input, changes: &mut Changes) {
-    if let (Some(allowance), Input::Signal { .. }) = (&workspace.allowance, input)
+    if let Some(allowance) = &workspace.allowance
+        && matches!(input, Input::Signal { .. })
         && changes.executions.iter().any(|after| owes_release(after))
     {
         changes.notes.extend(allowance.explain(Daily::Moves, changes.moment.at));
@@ -58,21 +59,22 @@ impl BacklogGuard {
         turn: &Turn,
         signal: &Signal,
     ) -> Result<(), Reply> {
-        let customer = turn.planned_customer();
-        let at = turn.changes.moment.at;
-        let (Some(allowance), Some(known)) = (&workspace.allowance, &state.known) else {
-            return Ok(());
-        };
+        let Some(allowance) = &workspace.allowance else { return Ok(()) };
+        let Some(known) = &state.known else { return Ok(()) };
         // Never reject an opt-out: other journeys would keep sending messages until it was retried.
         if consent::opts_out(signal) {
             return Ok(());
         }
+
+        let customer = turn.planned_customer();
+        let at = turn.changes.moment.at;
         let backlog = |journey: &str, instance: &Option<String>, run: u32| {
             let is_held =
                 matches!(workspace.state(journey), JourneyState::Held | JourneyState::Dropped);
             let execution = known.execution(journey, instance.as_deref(), run);
             execution.filter(|execution| owes_release(execution) && !is_held)
         };
+
         // After one rejection, reject this customer's later signals too until the queue drains.
         // They would otherwise overtake the retry of the rejected signal.
         if let Some(key) = &self.backlogged
@@ -83,6 +85,7 @@ impl BacklogGuard {
             }
             self.backlogged = None;
         }
+
         for part in turn.planned() {
             let PlanPart::Existing { journey, instance, run, version } = part else {
                 continue;
@@ -90,6 +93,7 @@ impl BacklogGuard {
             let Some(execution) = backlog(journey, instance, *run) else {
                 continue;
             };
+
             let may_enter_again =
                 workspace.entering(journey, &customer.key).is_some_and(|(_, live)| {
                     matches!(live.reentry, Reentry::AfterExit { .. })

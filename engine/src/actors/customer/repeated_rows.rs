@@ -53,11 +53,13 @@ impl KnownRows {
         let Some(customer) = merged.map(|known| known.customer.clone()) else {
             return Ok(own);
         };
+
         for link in &customer.links.linked {
             let merge = (link.identifier.clone(), link.revision);
             if self.empty.contains(&merge) {
                 continue;
             }
+
             let source = row.source.clone();
             let id = row.id.clone();
             let step = Step::FirstCopy(stored::FirstCopyRequest { source, id, content });
@@ -83,6 +85,7 @@ pub(super) async fn first_copy(
     if state.living().is_none_or(|known| known.recent.is_empty()) {
         return Ok(Answer::No);
     }
+
     let id = id_hash(state.me.hash, &wanted.source, &wanted.id);
     let receipt = match state.first_receipt(id, wanted.content).map_err(unread)? {
         None => old_receipt(state, id, wanted.content).await?,
@@ -104,6 +107,7 @@ async fn old_receipt(
     if state.context.old_ids.lock().rules_out(state.me.hash, id, now) {
         return Ok(None);
     }
+
     let found = state.read(move |shard, hash| old_ids::find(shard, hash, from, id, now));
     Ok(found.await?.map(|(index, first)| {
         let receipt = receipt::of(&first, state.context.shard, index);

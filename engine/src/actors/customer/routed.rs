@@ -34,6 +34,7 @@ fn divert_signal(
         let is_listed = settings.is_some_and(|s| s.rank(&state.me.key.name).is_some());
         return (is_listed || state.elsewhere().is_some()).then_some(MERGING);
     };
+
     let first = signal.identifiers.first();
     let is_listed = |s: &&Settings| first.is_some_and(|first| s.rank(&first.name).is_some());
     let Some(settings) = settings.filter(is_listed) else {
@@ -45,11 +46,13 @@ fn divert_signal(
     if let Some(answer) = state.elsewhere() {
         return Some(Reply::Link(answer));
     }
+
     let known = state.known.as_ref();
     let owns = |i: &_| *i == state.me.key || known.is_some_and(|k| k.customer.owns(i));
     if signal.identifiers.iter().all(owns) {
         return None;
     }
+
     let Ok(Some(route)) = settings.route(&signal.identifiers) else {
         return Some(Reply::Link(Answer::Busy));
     };

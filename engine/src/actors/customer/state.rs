@@ -122,6 +122,7 @@ impl PendingState {
         if let Some(before) = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber)) {
             return Ok(Unread::Until(before));
         }
+
         let look = self.context.state.lock().open(self.me.hash)?;
         match look {
             Lookup::Nobody => {}
@@ -227,6 +228,7 @@ impl PendingState {
         if !may_exist {
             return Ok(None);
         }
+
         let first = read::first_answer(&*self.context, self.me.hash, id)?;
         Ok(first.map(|first| {
             let receipt = receipt::of(&first.decision, self.context.shard, first.index);
@@ -264,6 +266,7 @@ impl PendingState {
                 last_at: Time(0),
             };
         };
+
         let has_expired = self.returning.is_some() && record.recent.is_empty();
         Resolved {
             customer: record.customer.clone(),
@@ -340,6 +343,7 @@ impl PendingState {
         let Some(outcome) = &decision.outcome else {
             return;
         };
+
         let known = self.known.get_or_insert_with(|| blank(&self.me));
         known.customer = outcome.customer.clone();
         self.is_vacant = false;
@@ -351,6 +355,7 @@ impl PendingState {
         if let Some(hash) = decision.id_hash {
             known.remember(Recent { hash, index: 0 });
         }
+
         Changes::update(&mut known.executions, &outcome.executions);
         // Skipped executions are not in the outcome, so they still lack their event.
         let all = &mut known.executions;

@@ -104,41 +104,40 @@ impl<'a> TimeRepair<'a> {
         if consent::resubscribed_at(&known.customer) <= Some(now) {
             return Ok(change);
         }
+
         let mut earliest = UNKNOWN_TIME;
         let mut opt_out = None;
-        read::records_while(
-            &*self.state.context,
-            self.state.me.hash,
-            known.first_index,
-            |record| {
-                let decision = Decision::decode(&record.bytes)?;
-                if decision.customer != self.state.me.key || decision.workspace != known.workspace {
-                    return Ok(true);
+        let context = &*self.state.context;
+        read::records_while(context, self.state.me.hash, known.first_index, |record| {
+            let decision = Decision::decode(&record.bytes)?;
+            if decision.customer != self.state.me.key || decision.workspace != known.workspace {
+                return Ok(true);
+            }
+
+            match decision.cause {
+                _ if decision.at <= now => {
+                    earliest = decision.at;
+                    opt_out = None;
                 }
-                match decision.cause {
-                    _ if decision.at <= now => {
-                        earliest = decision.at;
-                        opt_out = None;
-                    }
-                    // After a merge, the consent may come from the other record and predate all of this
-                    // record's decisions.
-                    Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
-                        earliest = UNKNOWN_TIME
-                    }
-                    Cause::Signal(sent)
-                        if sent.r#type == consent::SUBSCRIBED_SIGNAL
-                            && !opts_out(&decision.workspace, &sent) =>
-                    {
-                        opt_out = opt_out.filter(|at| *at > decision.occurred);
-                    }
-                    Cause::Signal(sent) if opts_out(&decision.workspace, &sent) => {
-                        opt_out = opt_out.max(Some(decision.occurred));
-                    }
-                    _ => {}
+                // After a merge, the consent may come from the other record and predate all of
+                // this record's decisions.
+                Cause::Link(stored::LinkStep { step: Some(Step::Adopt(_)), .. }) => {
+                    earliest = UNKNOWN_TIME
                 }
-                Ok(true)
-            },
-        )?;
+                Cause::Signal(sent)
+                    if sent.r#type == consent::SUBSCRIBED_SIGNAL
+                        && !opts_out(&decision.workspace, &sent) =>
+                {
+                    opt_out = opt_out.filter(|at| *at > decision.occurred);
+                }
+                Cause::Signal(sent) if opts_out(&decision.workspace, &sent) => {
+                    opt_out = opt_out.max(Some(decision.occurred));
+                }
+                _ => {}
+            }
+            Ok(true)
+        })?;
+
         let dated = consent::given_between(earliest, now);
         change.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
         if let Some(occurred) = opt_out.filter(|at| *at >= earliest)

@@ -47,6 +47,7 @@ impl AwakeCustomer {
                 })));
             }
         }
+
         let moment = Moment::now(self.state.now());
         match corrected_time(&self.state, sent, input, moment.at) {
             None => self.turn(sent, input, moment).await,
@@ -89,6 +90,7 @@ impl AwakeCustomer {
                     self.backlog.check(&self.state, workspace, &turn, signal)?;
                     check_readable(workspace, &signal.kind, !turn.planned().is_empty())?;
                 }
+
                 // Add an ended execution from history to the pending state only while it decides
                 // this input.
                 if let Some((known, ended)) = self.state.known.as_mut().zip(ended.clone()) {
@@ -99,6 +101,7 @@ impl AwakeCustomer {
                     known.executions.retain(|e| !Arc::ptr_eq(e, ended));
                 }
                 asked?;
+
                 super::quota::explain_waiting(workspace, sent, &mut turn.changes);
                 turn.finish(&self.state.me.workspace, workspace, input)
             }
@@ -106,12 +109,14 @@ impl AwakeCustomer {
         let Outcome::Changed(changes) = outcome else {
             return self.reply_to(sent, outcome, workspace, moment.at).map(Response::Reply);
         };
+
         if let Input::Signal { signal, sent, .. } = &**sent
             && changes.parts.is_empty()
             && !is_internal(&signal.kind)
         {
             self.state.context.no_match(&self.state.me.workspace, sent, moment.at, true);
         }
+
         // Record a signal that the turn produced only if it is an audience notice that reached a
         // journey. A signal that waited to enter a journey was already recorded when it arrived.
         let notice = notice.filter(|_| !changes.parts.is_empty() && !changes.moment.waited);
@@ -172,6 +177,7 @@ impl AwakeCustomer {
             let all = self.state.unsettled();
             let place = search.position(all, |e| e.is_run(&key.journey, &key.instance, key.run));
             let pending = place.map(|place| all[place].clone());
+
             let context = PartContext {
                 input,
                 customer: turn.customer(),
@@ -226,6 +232,7 @@ impl AwakeCustomer {
                 ..v1::Signal::clone(sent)
             });
         }
+
         let id = changes.executions.first().map(|e| e.id(&self.state.me.workspace));
         let execution = id.map(|id| id.to_string()).unwrap_or_default();
         match input {
@@ -278,6 +285,7 @@ impl AwakeCustomer {
             signal.time = Some(time);
             sent.time = Some(time.0);
         }
+
         let input = turn_input(&corrected)?;
         let mut response = self.turn(&corrected, input, moment).await?;
         match &mut response {

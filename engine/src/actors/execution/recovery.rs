@@ -41,10 +41,12 @@ impl Decide {
             crate::bugs::panic_point(format_args!("execution-{}", self.compiled.name));
             return self.decide(state);
         };
+
         let undecided = self.rules_input().filter(|_| self.recovery == Recovery::RecordOnly);
         let (mut events, held) =
             set_aside(&self.compiled, state, &self.customer, undecided, self.moment);
         let mut after = Some(Arc::new(held));
+
         if self.recovery == Recovery::Hold {
             crate::bugs::panic_point(format_args!("held-{}", self.compiled.name));
             let decided = self.decide(after.as_ref())?;

@@ -124,6 +124,7 @@ impl Context<'_> {
         if record.is_vacant || matches!(input, Input::EndHistory | Input::Wake) {
             return Ok(Some(customer));
         }
+
         let departures =
             audiences.earlier_departures(self.catalog, record, self.fetched.fill.as_ref())?;
         if departures.is_some() || self.is_behind(record, input) {
@@ -146,6 +147,7 @@ impl Context<'_> {
         if audiences.is_empty() {
             return !memberships.is_empty();
         }
+
         // When audience definitions change, a background sweep rewrites only the records whose
         // memberships change. After the sweep, a record with an old fingerprint is therefore still
         // correct, and needs updating only for an input that could affect its memberships.
@@ -187,6 +189,7 @@ impl Context<'_> {
         if watchers.is_current(&customer.activity) {
             return Ok(Activity::default());
         }
+
         let fingerprint = watchers.fingerprint(self.moment.level);
         let missing = match self.activity.filter(|found| found.watchers == fingerprint) {
             _ if self.living().is_none() => {

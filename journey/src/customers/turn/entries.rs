@@ -63,13 +63,16 @@ pub(super) fn set_aside(
             change.refused.push((part.journey().to_owned(), pause.position));
         }
     }
+
     if signal.history {
         planned.iter_mut().for_each(|part| yield_to_waiting(context, &changes.customer, part));
     }
+
     for journey in journeys {
         let Some(waiting) = waiting(context, changes, &journey, signal, planned) else {
             continue;
         };
+
         let customer = &changes.customer;
         // Half of the queue is reserved for signals that move a run, so that page views and cart
         // updates cannot crowd out an order.
@@ -85,6 +88,7 @@ pub(super) fn set_aside(
         let bytes = sizes().sum::<usize>() + signal.size();
         let fits = count == 0
             || (count < limits::WAITING_SIGNALS / share && bytes <= limits::WAITING_BYTES / share);
+
         planned.retain(|part| match part {
             _ if part.journey() != journey => true,
             // Imported history starts its runs at once, because it causes no actions.
@@ -95,6 +99,7 @@ pub(super) fn set_aside(
             PlanPart::Existing { .. } => is_named && !fits,
             PlanPart::Refused { .. } => true,
         });
+
         if fits {
             change.added.push(waiting);
             if planned.iter().all(|part| part.journey() != journey) {
@@ -112,6 +117,7 @@ pub(super) fn set_aside(
             planned.push(PlanPart::Refused { journey, instance: None, reason });
         }
     }
+
     changes.add_entries(change);
 }
 
@@ -125,6 +131,7 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
     let Some(version) = context.catalog.version(journey, *version) else {
         return;
     };
+
     let is_same = |w: &Waiting| match instance_of(&version, customer, &w.signal, w.at) {
         Instance::Known(known) => known == *instance,
         Instance::Unknown | Instance::Wrong(_) => instance.is_none(),
@@ -152,12 +159,14 @@ fn waiting(
     let customer = &changes.customer;
     let Moment { at, occurred, .. } = changes.moment;
     let (_, live) = catalog.entering(journey, context.key)?;
+
     let parts = || planned.iter().filter(|part| part.journey() == journey);
     let enters = !signal.history && parts().any(|part| matches!(part, PlanPart::Enter { .. }));
     let runs = || parts().filter_map(|part| execution(context, part));
     // The current run may end before the signal is released, in which case the signal starts the
     // next run.
     let may_enter = !signal.history && live.starts_on(&signal.kind) && runs().next().is_some();
+
     // For a signal resent after a restore, use its event time as the original arrival time, but
     // never order it before an existing run or a queued signal.
     let arrival = if catalog.holds_timers(journey) {
@@ -178,6 +187,7 @@ fn waiting(
             .collect(),
         at: arrival,
     };
+
     let would_waste = |run: &Arc<Execution>| {
         catalog.version(journey, run.version).is_some_and(|version| {
             let after = after_backlog(&version, run, customer, at);
@@ -220,6 +230,7 @@ pub(super) fn release(
     journey: &str,
 ) -> Result<Prepared, Need> {
     let Moment { at, level, .. } = context.moment;
+
     // The release was scheduled from the stored record, so choose the signal from that too.
     // `customer` has newer memberships and could give a different answer.
     let next = context.record.and_then(|record| {
@@ -235,10 +246,12 @@ pub(super) fn release(
     let Some((waiting, mut step)) = next else {
         return Ok(Prepared::Done(Outcome::Unchanged));
     };
+
     let recalled = context.recall(&mut customer)?;
     let planned = plan(context, &customer, waiting, &step);
     context.reserve(&planned, at)?;
     step.started = planned.iter().find_map(|part| started(context, part));
+
     let moment =
         Moment { at, level, waited: true, ..Moment::of(&waiting.signal, waiting.at.min(at)) };
     let mut changes = Changes::new(customer, moment);
@@ -259,6 +272,7 @@ fn plan(
     let signal = Signal { time: Some(waiting.occurred()), ..waiting.signal.clone() };
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
     let mut planned = plan_journey(context.catalog, customer, journey, &signal, at, &is_full);
+
     planned.retain(|part| match part {
         PlanPart::Existing { .. } => {
             execution(context, part).is_some_and(|e| step.received.contains(&e.run_hash()))
@@ -274,6 +288,7 @@ fn plan(
                 .to_owned(),
         });
     }
+
     for part in &mut planned {
         if let PlanPart::Enter { instance, .. } = part
             && let Some(reason) = objection(context, customer, waiting)
@@ -299,6 +314,7 @@ fn objection(
     let is_undone =
         |(audience, joined)| customer.audiences.is_member(Key::of(audience), now) != joined;
     let mut later = customer.waiting_for(&waiting.journey).filter(|w| w.at >= waiting.at);
+
     if waiting.entry? < context.catalog.pause(&waiting.journey).discarded {
         Some("the entry waited while the journey was paused, and was discarded")
     } else if later.any(Waiting::is_gap) {

@@ -65,6 +65,7 @@ pub(super) fn prepare(
     let unsettled =
         |run| context.record?.executions.iter().find(|e| e.is_run(&journey, &instance, run));
     let refused = |why| Ok(Prepared::Done(Outcome::Refused(why)));
+
     // Search the executions first. One that has ended with actions pending may no longer be in
     // `customer.runs`, for example when a later run has started.
     let mut found = unsettled(key.run).map(|e| (e.run, e.version));
@@ -78,6 +79,7 @@ pub(super) fn prepare(
             let ended = context.fetched.ended.as_ref().ok_or_else(|| Need::Ended(key.clone()))?;
             found = ended.as_ref().map(|e| (e.run, e.version));
         }
+
         if found.is_none() || !command.what.may_follow_the_end() {
             let named = runs.filter(|r| key.run == 0 || r.run == key.run).max_by_key(|r| r.run);
             if let Some(Run { run, .. }) = named.filter(|r| !r.is_active()) {
@@ -91,11 +93,13 @@ pub(super) fn prepare(
             found = named.map(|r| (r.run, r.version));
         }
     }
+
     let Some((run, version)) = found else {
         let key = context.key;
         let why = format!("customer {key} has no such execution of journey {journey}");
         return Ok(Prepared::Done(Outcome::NotFound(why)));
     };
+
     let mut changes = Changes::new(customer, context.moment);
     if let Some(migration) = input.migration()
         && unsettled(run).is_some_and(|e| !migration.selects(context.workspace, e))
@@ -108,6 +112,7 @@ pub(super) fn prepare(
             format!("the execution is on version {version}, not on version {from}")
         });
     }
+
     // Backfill the activity summary for a migration, whose target may watch other signals, and for
     // a record from before feature level 10, which lacks the filtered times that `idle` timers
     // need. Never do so for an action's result: if it were delayed by reading history, the action
@@ -118,10 +123,12 @@ pub(super) fn prepare(
     if is_unfilled || input.migration().is_some() {
         changes.change.activity = context.recall(&mut changes.customer)?;
     }
+
     if let Some(time) = unsettled(run).and_then(|run| entries::timer_time(&changes, run, input)) {
         changes.moment.occurred = time;
     }
     let released = unsettled(run).filter(|_| matches!(input, Input::Release(_))).cloned();
+
     let mut with_times = None;
     if (context.moment.history || matches!(input, Input::Release(_)))
         && let Some((state, compiled)) =
@@ -132,6 +139,7 @@ pub(super) fn prepare(
         customer.activity.times = context.fetched.times.clone().ok_or(Need::Times(wanted))?;
         with_times = Some(Arc::new(customer));
     }
+
     let part = PlanPart::Existing { journey, instance, run, version };
     let mut turn = Turn::new(purpose, changes, vec![part]);
     turn.assigned = with_times;
@@ -170,14 +178,18 @@ pub fn decide(
 ) -> Result<Decided, Refusal> {
     let mut after = state.cloned();
     let mut events = Vec::new();
-    if let (Some(start), Some(signal)) = (start, input.and_then(Input::signal)) {
+
+    if let Some(start) = start
+        && let Some(signal) = input.and_then(Input::signal)
+    {
         // Imported history can start a run while the journey is paused. Ignore the pause, so that
         // the run makes its first automatic moves at their historical time.
         let moment = Moment { gate: rules::Gate::Open, ..moment };
         events = enter::start(compiled, start, customer, signal, moment);
         after = Execution::replay(&events).map(Arc::new);
     } else if let Some(state) = &mut after {
-        if let (Some(target), Some(Input::Command(_, command))) = (target, input)
+        if let Some(target) = target
+            && let Some(Input::Command(_, command)) = input
             && let CommandKind::Migrate(migration) = &command.what
         {
             let versions = Versions { migration, old: compiled, new: &target.compiled };
@@ -193,5 +205,6 @@ pub fn decide(
             }
         }
     }
+
     Ok(Decided { events, after })
 }

@@ -74,6 +74,7 @@ impl Replay {
             let is_stuck = |(key, next): &(ExecutionKey, u64)| key.is(e) && *next == e.next;
             self.only.as_ref().is_none_or(|key| key.is(e)) && !self.fired.iter().any(is_stuck)
         });
+
         let (state, timer, moment) = if let Some((state, timer)) = earliest_replay(wanted, until) {
             self.fired.retain(|(key, _)| !key.is(state));
             self.fired.push((ExecutionKey::of(state), state.next));

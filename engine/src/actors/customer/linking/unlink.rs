@@ -27,6 +27,7 @@ impl Linker<'_> {
         if self.state.elsewhere().is_some() || !self.record.customer.owns(&identifier) {
             return Ok(Answer::No.into());
         }
+
         let links = match (*self.record.customer).clone().unlink(&identifier) {
             Ok(links) => links,
             Err(reason) => return Ok(Answer::Refused(reason).into()),
@@ -36,11 +37,13 @@ impl Linker<'_> {
         let merge = Some(merge_to(&identifier, revision));
         let stored_links = links.iter().map(link_to).collect();
         let detached = Customer::detached(identifier, links, self.record.customer.consent());
+
         let mut leaving = Reading::for_types(&self.state.context, &detached);
         if self.state.context.has(Feature::WholeHistory) {
             leaving.include(detached.key.clone());
         }
         leaving.read_others(&self.state.context, &self.state.me.workspace).await.map_err(unread)?;
+
         // A first or last signal time outside the range of the unlinked records' signals must
         // belong to the remaining customer. Keep it, since `retention.ended` may have deleted the
         // signal itself.
@@ -53,6 +56,7 @@ impl Linker<'_> {
                 }
             }
         }
+
         let types = Vec::from_iter(leaving.collector.0.signals.into_keys());
         let step = stored::Unlink {
             types: types.clone(),
@@ -64,6 +68,7 @@ impl Linker<'_> {
                 command_id: request.command_id.clone(),
             }),
         };
+
         let mut response = self.draft_step(link_step::Step::Unlink(step), "");
         if let Ok(Response::Decision(draft)) = &mut response {
             draft.changes.add_activity(&staying);
@@ -105,6 +110,7 @@ impl Linker<'_> {
         let Response::Decision(mut draft) = response else {
             return Ok(response);
         };
+
         self.state.recalled = None;
         let context = &*self.state.context;
         let view = self.state.context.view();
@@ -113,22 +119,27 @@ impl Linker<'_> {
         let watchers = &workspace.watchers;
         let audiences = &workspace.audiences;
         let now = changes.moment.at;
+
         if types.is_none() {
             audiences.begin(Arc::make_mut(&mut changes.customer));
         }
+
         if context.has(Feature::WholeHistory) {
             let is_wanted = |kind: &String| types.is_none_or(|types| types.contains(kind));
             let mut record = self.state.traced_record()?;
+
             let reading = Reading::for_types(context, &changes.customer);
             let mut seen = self.state.past().read_all(reading, &record).await?.collector.0;
             seen.signals.retain(|kind, _| is_wanted(kind));
             changes.add_activity(&seen);
+
             if !watchers.is_current(&changes.customer.activity) {
                 let reading = Reading::for_activity(context, watchers, &changes.customer);
                 changes.add_activity(
                     &self.state.past().read_all(reading, &record).await?.collector.activity,
                 );
             }
+
             record.customer = changes.customer.clone();
             record.last_at = now;
             let fill =
@@ -136,6 +147,7 @@ impl Linker<'_> {
             let fill = self.state.past().refill(fill, &record).await?;
             audiences.recount(Arc::make_mut(&mut changes.customer), fill);
         }
+
         // The definitions may have changed during the reads.
         let newest = context.view();
         let audiences = &newest.workspace_or_empty(&self.state.me.workspace).audiences;
