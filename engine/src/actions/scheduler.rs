@@ -463,8 +463,8 @@ impl Scheduler {
         self.look(hash);
     }
 
-    /// Delays the next try of an input that could not be decided, perhaps because its version does not
-    /// compile or the shard is closing.
+    /// Delays the next try of an input that could not be decided, perhaps because its version does
+    /// not compile or the shard is closing.
     fn back_off(&mut self, execution: (CustomerKey, ExecutionKey), next_event: u64, reply: &Reply) {
         let word = match reply {
             Reply::Receipt(_) => "nothing to decide",

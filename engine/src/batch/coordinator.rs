@@ -191,8 +191,8 @@ async fn attempt(
                 end(batch, BatchState::Failed, now);
                 batch.note = why;
             }
-            // Identity linking was turned on during this attempt, which did not pause merges. Leave the
-            // batch in `Listing`, so that it is listed again.
+            // Identity linking was turned on during this attempt, which did not pause merges. Leave
+            // the batch in `Listing`, so that it is listed again.
             None if may_merge(state) && !paused => {}
             None => {
                 batch.set_state(BatchState::Running);

@@ -291,13 +291,13 @@ impl Store {
         from: u64,
         mut f: impl FnMut(Record) -> bool,
     ) -> Result<(), Damaged> {
-        const DOING: &str = "reading records";
+        const ERROR_CONTEXT: &str = "reading records";
         let first = record_key(shard, customer, 0);
         let high = record_key(shard, customer, u64::MAX);
 
         // Each value holds several records and is keyed by the first, so `from` may be inside a
         // value with an earlier key.
-        let before = self.faults.reading(DOING, || {
+        let before = self.faults.reading(ERROR_CONTEXT, || {
             if from == 0 {
                 return Ok(None);
             }
@@ -317,8 +317,8 @@ impl Store {
             None => Bound::Included(first.to_vec()),
         };
         let bounds = (low, Bound::Included(high.to_vec()));
-        let mut values = self.faults.reading(DOING, || Ok(self.records.range(bounds)))?;
-        let mut next = || self.faults.reading(DOING, || values.next().transpose());
+        let mut values = self.faults.reading(ERROR_CONTEXT, || Ok(self.records.range(bounds)))?;
+        let mut next = || self.faults.reading(ERROR_CONTEXT, || values.next().transpose());
         while let Some((_, value)) = next()? {
             for record in self.unpack(&value)? {
                 if !f(record) {
@@ -371,9 +371,9 @@ impl Store {
         begin: impl FnOnce() -> Rows,
         mut f: impl FnMut(&[u8], &[u8]) -> Result<(), Damaged>,
     ) -> Result<(), Damaged> {
-        const DOING: &str = "reading records";
-        let mut found = self.faults.reading(DOING, || Ok(begin()))?;
-        let mut next = || self.faults.reading(DOING, || found.next().transpose());
+        const ERROR_CONTEXT: &str = "reading records";
+        let mut found = self.faults.reading(ERROR_CONTEXT, || Ok(begin()))?;
+        let mut next = || self.faults.reading(ERROR_CONTEXT, || found.next().transpose());
         while let Some((key, value)) = next()? {
             f(&key, &value)?;
         }

@@ -266,25 +266,45 @@ impl Scheduler {
             later(now.plus(LATER));
         }
 
-        if let Some(timer) = owed::next_timer(execution).filter(|_| !is_behind) {
-            if timer.due > now {
-                later(timer.due);
-            } else if is_paused {
-                later(now.plus(WHILE_PAUSED));
-            } else if self.awaits_held_notice(customer, execution, timer.due, now) {
-                later(now.plus(LATER));
-            } else if !self.is_held {
-                let input = Input::Timer {
-                    execution: key.clone(),
-                    visit: timer.visit,
-                    place: timer.place.clone(),
-                    round: timer.round,
-                };
-                self.start(who, key, execution.next, input, false);
-                self.lag.firing(self.counter, timer.due);
-            }
+        if !is_behind
+            && let Some(at) = self.examine_timer((who, key), customer, execution, is_paused, now)
+        {
+            later(at);
         }
         next
+    }
+
+    /// Fires the execution's next timer if it can, or returns when to examine it again.
+    fn examine_timer(
+        &mut self,
+        (who, key): (CustomerKey, ExecutionKey),
+        customer: &CustomerState,
+        execution: &Execution,
+        is_paused: bool,
+        now: Time,
+    ) -> Option<Time> {
+        let timer = owed::next_timer(execution)?;
+        if timer.due > now {
+            return Some(timer.due);
+        }
+        if is_paused {
+            return Some(now.plus(WHILE_PAUSED));
+        }
+        if self.awaits_held_notice(customer, execution, timer.due, now) {
+            return Some(now.plus(LATER));
+        }
+
+        if !self.is_held {
+            let input = Input::Timer {
+                execution: key.clone(),
+                visit: timer.visit,
+                place: timer.place.clone(),
+                round: timer.round,
+            };
+            self.start(who, key, execution.next, input, false);
+            self.lag.firing(self.counter, timer.due);
+        }
+        None
     }
 
     fn gate_open(&self, who: &CustomerKey, key: &ExecutionKey) -> bool {
