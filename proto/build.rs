@@ -10,15 +10,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let set = schemas()?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("descriptors.bin"), set.encode_to_vec())?;
+
     let mut bare = set.clone();
     for file in &mut bare.file {
         file.source_code_info = None;
     }
     std::fs::write(out.join("bare.bin"), bare.encode_to_vec())?;
+
     std::fs::write(out.join("rpc.rs"), rpc_types(&set)?)?;
     std::fs::write(out.join("scope.rs"), scopes(&set)?)?;
     let names = Vec::from_iter(requests(&set));
     std::fs::write(out.join("requests.rs"), format!("{names:?}"))?;
+
     // The codec looks up the schema of a request by its name.
     let mut config = tonic_prost_build::Config::new();
     config.enable_type_names();
@@ -41,6 +44,7 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     let public = set.file.iter().filter(|file| file.package() == "sojourn.v1");
     // Only the benchmarks serve `Echo`.
     let services = public.flat_map(|file| &file.service).filter(|service| service.name() != "Echo");
+
     let mut code = String::new();
     let mut names = Vec::new();
     let mut paths = Vec::new();
@@ -61,6 +65,7 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
             // The two have one wire format. Decoding each signal separately keeps a malformed one
             // from ending the stream.
             let request = request.replace("::SendStreamRequest", "::StreamRequest");
+
             writeln!(
                 code,
                 "/// `{path}`.
@@ -79,6 +84,7 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
         writeln!(code, "}}")?;
         names.push(full_name);
     }
+
     writeln!(
         code,
         "/// The full name of every public service.\npub const SERVICES: &[&str] = &{names:?};"
@@ -110,6 +116,7 @@ fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
         .flat_map(|file| &file.message_type)
         .map(|message| (format!(".sojourn.v1.{}", message.name()), message))
         .collect();
+
     let mut code = String::new();
     for request in requests(set) {
         let name = request.replace(".sojourn.v1.", "crate::v1::");
@@ -122,6 +129,7 @@ fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
             )?,
             None => writeln!(code, "const SCOPE: Scope = Scope::Cluster;")?,
         }
+
         for field in ["workspace", "actor"] {
             if let Some(path) = field_path(&messages, request, field, "as_mut") {
                 writeln!(

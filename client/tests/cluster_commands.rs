@@ -38,7 +38,7 @@ fn change(state: v1::ChangeState, moved: u32) -> v1::Change {
 }
 
 #[tokio::test]
-async fn status_nodes_and_shards_say_whose_view_they_are() {
+async fn the_status_nodes_and_shards_commands_name_the_reporting_node() {
     let world = World::faultless();
     world.state().admin.status = v1::ClusterStatus {
         cluster: "c1".into(),
@@ -59,18 +59,21 @@ async fn status_nodes_and_shards_say_whose_view_they_are() {
     };
     let server = Server::start(&world);
     let view = "as node 2 sees it, 2026-11-22T12:00:03Z";
+
     let (exit, data, _) = run(&server, "status").await;
     assert_eq!(exit, Exit::No);
     assert!(
         data.contains(view) && data.contains("17  without owner; under-replicated, 0 of 1"),
         "{data}"
     );
+
     for (line, expected) in [("nodes", "127.0.0.1:7410"), ("shards", "without owner")] {
         let (exit, data, talk) = run(&server, line).await;
         assert_eq!(exit, Exit::Done);
         assert!(data.contains(expected), "{line}: {data}");
         assert_eq!(talk.trim_end(), view, "{line}");
     }
+
     let (_, data, _) = run(&server, "status --json").await;
     let status = json(&data);
     assert_eq!((&status["node"], &status["at"]), (&2.into(), &"2026-11-22T12:00:03Z".into()));
@@ -80,7 +83,7 @@ async fn status_nodes_and_shards_say_whose_view_they_are() {
 }
 
 #[tokio::test]
-async fn wishes_arrive_as_they_were_typed() {
+async fn cluster_commands_send_their_arguments_to_the_server() {
     let world = World::faultless();
     let server = Server::start(&world);
     let cases = [
@@ -95,6 +98,7 @@ async fn wishes_arrive_as_they_were_typed() {
         ("transfer 3 --to 2 --actor ada", "transfer 3 to 2 by ada"),
         ("verify --shard 1 --shard 2", "verify [1, 2]"),
     ];
+
     for (line, expected) in cases {
         let (exit, _, talk) = run(&server, line).await;
         let asked = world.state().admin.asked.pop();
@@ -109,6 +113,7 @@ async fn wishes_arrive_as_they_were_typed() {
         let no = line.starts_with("verify");
         assert_eq!(exit == Exit::No, no, "{line}: {talk}");
     }
+
     world.state().admin.changes = [change(v1::ChangeState::Paused, 1)].into();
     for (word, kind) in [("pause", "PAUSE"), ("resume", "RESUME"), ("cancel", "CANCEL")] {
         let (exit, _, talk) = run(&server, &format!("{word} ch-1 --actor ada")).await;
@@ -120,7 +125,7 @@ async fn wishes_arrive_as_they_were_typed() {
 }
 
 #[tokio::test]
-async fn a_change_is_followed_until_it_has_ended() {
+async fn waiting_follows_a_layout_change_until_it_ends() {
     use v1::ChangeState as S;
     for (last, exit) in [(S::Done, Exit::Done), (S::Cancelled, Exit::No)] {
         let world = World::faultless();
@@ -140,7 +145,7 @@ async fn a_change_is_followed_until_it_has_ended() {
 }
 
 #[tokio::test]
-async fn a_change_that_another_followed_has_an_unknown_end() {
+async fn waiting_for_a_superseded_change_reports_an_unknown_outcome() {
     let world = World::faultless();
     let later = v1::Change {
         id: "ch-2".into(),
@@ -158,7 +163,7 @@ async fn a_change_that_another_followed_has_an_unknown_end() {
 }
 
 #[tokio::test]
-async fn what_is_refused_ends_with_1_and_what_is_in_doubt_with_3() {
+async fn a_refusal_exits_with_code_1_and_an_unknown_outcome_with_code_3() {
     let world = World::faultless();
     let server = Server::start(&world);
     let refusals = [
@@ -179,7 +184,7 @@ async fn what_is_refused_ends_with_1_and_what_is_in_doubt_with_3() {
 }
 
 #[tokio::test]
-async fn a_difference_ends_with_1_and_equality_with_0() {
+async fn verify_exits_with_code_1_if_replicas_differ_and_0_if_they_match() {
     let world = World::faultless();
     let server = Server::start(&world);
     let hash = |node, hash: &str| v1::ReplicaHash { node, hash: hash.into(), why: String::new() };
@@ -202,7 +207,7 @@ async fn a_difference_ends_with_1_and_equality_with_0() {
 }
 
 #[tokio::test]
-async fn a_watch_shows_the_whole_and_then_what_changes() {
+async fn watch_prints_the_full_status_and_then_only_changes() {
     let world = World::faultless();
     let mut status = v1::ClusterStatus { node: 1, at: 1_795_348_803_000_000, ..Default::default() };
     world.state().admin.status = status.clone();

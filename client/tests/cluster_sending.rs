@@ -103,12 +103,13 @@ async fn signals_and_queries_go_straight_to_the_owner_and_follow_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
+async fn the_client_follows_a_redirect_to_the_shards_owner() {
     let world = World::faultless();
     let servers: Vec<Server> = (1..=2).map(|id| world.join(id)).collect();
     world.owners(&[1]);
     let client = client(&[&servers[0]], Duration::from_secs(10)).await;
     straight(&world, &client, "first").await;
+
     // Move the shard without notifying the client.
     world.state().topology.owners = vec![2];
     let customer = Identifier::new("id", "ada");
@@ -123,6 +124,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
         }
         assert!(Instant::now() < deadline);
     }
+
     // If the shard has no owner, the client returns the server's error, and the outcome is not
     // unknown.
     world.owners(&[0]);
@@ -136,7 +138,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_refusal_is_not_hidden_by_the_silence_that_follows_it() {
+async fn a_refusal_is_reported_even_if_the_retry_times_out() {
     let world = World::faultless();
     let server = world.join(1);
     world.owners(&[0]);
@@ -173,7 +175,7 @@ async fn an_address_that_leads_to_another_cluster_is_not_used() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_dies_under_load_is_passed_over() {
+async fn the_client_fails_over_when_a_node_dies_under_load() {
     for forwards in [true, false] {
         let world = World::faultless();
         world.state().topology.forwards = forwards;
@@ -202,7 +204,7 @@ async fn a_node_that_dies_under_load_is_passed_over() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
+async fn signals_apply_once_and_in_order_when_owners_move_and_streams_break() {
     for seed in 1..=scale::scaled(4) as u64 {
         let world = World::new(move |number, _| match mixed(seed, number) % 80 {
             0 => Fault::BreakBefore,
@@ -215,10 +217,12 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
         let servers: Vec<Server> = (1..=3).map(|id| world.join(id)).collect();
         world.owners(&[1, 2, 3, 0]);
         let client = client(&[&servers[0], &servers[1]], LONG).await;
+
         let sending = tokio::spawn({
             let client = client.clone();
             async move { send_many(&client, "c", 3_000, 60).await }
         });
+
         let mut moves = 0;
         let mut moved_at = (0, Instant::now());
         while !sending.is_finished() {
@@ -232,6 +236,7 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
+
         let sent = sending.await.expect("it ends");
         assert_eq!(world.state().applied, sent, "seed {seed}");
         assert!(moves > 5, "seed {seed}: owners moved {moves} times");
@@ -242,7 +247,7 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_node_that_hangs_is_passed_over_within_the_deadline() {
+async fn the_client_fails_over_from_a_hung_node_within_the_deadline() {
     let world = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=2).map(|id| world.join(id)).collect();
@@ -262,7 +267,7 @@ async fn a_node_that_hangs_is_passed_over_within_the_deadline() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_address_that_cannot_be_reached_is_gone_round() {
+async fn requests_for_an_unreachable_owner_go_through_another_node() {
     let world = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=3).map(|id| world.join(id)).collect();
@@ -286,7 +291,7 @@ async fn an_address_that_cannot_be_reached_is_gone_round() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn any_seed_that_answers_will_do() {
+async fn connecting_succeeds_if_any_seed_responds() {
     let world = World::faultless();
     let server = world.join(1);
     world.owners(&[1]);

@@ -13,7 +13,7 @@ fn the_command_line_is_consistent() {
 }
 
 #[test]
-fn command_lines_that_are_understood() {
+fn valid_command_lines_are_parsed() {
     let lines = [
         "journey lint a.yaml b.json",
         "journey test loan.test.yaml --journey loan.yaml",
@@ -65,6 +65,7 @@ fn command_lines_that_are_understood() {
         "journey list --server http://127.0.0.1:7410,http://127.0.0.1:7420 --server http://127.0.0.1:7430",
         "completions bash",
     ];
+
     for line in lines {
         if let Err(e) = parse(line) {
             panic!("{line}: {e}");
@@ -74,7 +75,7 @@ fn command_lines_that_are_understood() {
 
 /// Each invalid command line exits with code 2, and states the problem on the first line.
 #[test]
-fn command_lines_that_are_not() {
+fn invalid_command_lines_state_the_problem_and_exit_with_code_2() {
     let cases = [
         ("journey lint", "error: the following required arguments were not provided:"),
         ("journey deactivate loan", "error: the following required arguments were not provided:"),
@@ -115,6 +116,7 @@ fn command_lines_that_are_not() {
         ),
         ("jurney list", "error: unrecognized subcommand 'jurney'"),
     ];
+
     for (line, expected) in cases {
         let error = parse(line).expect_err(line);
         let text = error.to_string();
@@ -135,7 +137,7 @@ async fn run_line(line: &str) -> (Exit, String, String) {
 }
 
 #[tokio::test]
-async fn a_server_that_is_not_there_is_exit_4_and_says_what_to_do() {
+async fn an_unreachable_server_gives_advice_and_exit_code_4() {
     // Find a closed port, on a loopback address that no test server listens on.
     let port = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
@@ -179,7 +181,7 @@ async fn bad_settings_are_usage_errors() {
 }
 
 #[tokio::test]
-async fn completions_know_the_commands() {
+async fn shell_completions_include_the_commands() {
     let (exit, data, _) = run_line("completions bash").await;
     assert_eq!(exit, Exit::Done);
     assert!(data.contains("sojourn") && data.contains("deactivate"), "{data}");

@@ -89,7 +89,7 @@ async fn import(server: &str, file: &Path, more: &[&str]) -> (Exit, String, Stri
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_import_adds_up_and_again_is_all_duplicates() {
+async fn an_import_counts_every_row_and_a_repeat_finds_only_duplicates() {
     let world = World::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
@@ -111,7 +111,7 @@ async fn an_import_adds_up_and_again_is_all_duplicates() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
+async fn an_import_exits_with_code_4_when_the_server_dies_and_resumes_later() {
     let world = World::faultless();
     world.state().admin.status.cluster = "one".to_owned();
     let server = Server::start(&world);
@@ -165,7 +165,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
+async fn an_interrupted_import_keeps_each_customers_signals_in_order() {
     // With few customers, many rows are always queued behind an earlier row of the same customer.
     let world = World::faultless();
     let server = Server::start(&world);
@@ -191,7 +191,7 @@ async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_rows_are_named_and_the_import_goes_on_unless_strict() {
+async fn an_import_reports_invalid_rows_and_continues_unless_strict() {
     let world = World::new(|_, s| if s.id == "e2" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let folder = Folder::new();
@@ -221,7 +221,7 @@ async fn bad_rows_are_named_and_the_import_goes_on_unless_strict() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn gzip_cloudevents_and_a_readable_summary() {
+async fn importing_gzipped_cloudevents_prints_a_readable_summary() {
     let world = World::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
@@ -264,18 +264,22 @@ async fn one_signal_is_sent_and_its_receipt_shown() {
             run(&words).await
         }
     };
+
     assert_eq!(
         send("1", &[]).await,
         (Exit::Done, "bench started in here (0-0-1)\n".into(), String::new())
     );
     let (_, data, _) = send("1", &[]).await;
     assert_eq!(data, "duplicate; original result: bench started in here (0-0-1)\n");
+
     let (_, data, _) = send("2", &["--json"]).await;
     let receipt = json(&data);
     assert_eq!((&receipt["fate"], &receipt["parts"][0]["to"]), (&"moved".into(), &"there".into()));
+
     let (exit, data, talk) = send("bad", &[]).await;
     assert_eq!((exit, data.as_str()), (Exit::No, ""));
     assert!(talk.contains("signal.type: not taken here"), "{talk}");
+
     let (exit, _, talk) = send("lost", &["--deadline", "3s"]).await;
     assert_eq!(exit, Exit::Unknown);
     assert!(talk.contains("send it again with --id lost"), "{talk}");
@@ -316,7 +320,7 @@ stages:
 ";
 
 #[tokio::test]
-async fn journeys_are_checked_tried_and_drawn_offline() {
+async fn journeys_are_linted_tested_and_graphed_offline() {
     let folder = Folder::new();
     let good = folder.file("tiny.yaml", JOURNEY).display().to_string();
     let (exit, _, talk) = run(&["journey", "lint", &good]).await;
@@ -385,6 +389,7 @@ async fn a_simulation_gives_the_same_report_each_time() {
         "act",
         "--json",
     ];
+
     let (exit, data, talk) = run(&words).await;
     let report = json(&data);
     assert_eq!(exit, Exit::No, "a row is bad: {talk}");
@@ -403,6 +408,7 @@ async fn a_simulation_gives_the_same_report_each_time() {
     let report = json(&run(&later).await.1);
     assert_eq!(report["reports"][0]["active"], 0);
     assert_eq!(report["reports"][0]["outcomes"][1]["outcome"], "lost", "{report}");
+
     later.pop();
     later.push("2025-01-01T00:00:00Z");
     let (exit, _, talk) = run(&later).await;
@@ -414,6 +420,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
     let world = World::faultless();
     let server = Server::start(&world);
     let url = server.url();
+
     for more in [vec![], vec!["--stream"], vec!["--open", "500"], vec!["--open", "500", "--stream"]]
     {
         let mut words = vec![
@@ -435,8 +442,10 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
             "--json",
         ];
         words.extend(more.iter().copied());
+
         let (exit, data, talk) = run(&words).await;
         assert_eq!(exit, Exit::Done, "{more:?}: {talk}");
+
         let report = json(&data);
         for run in report["runs"].as_array().expect("a list") {
             let server = &run["server"];
@@ -451,6 +460,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
         }
     }
     assert!(world.state().published.contains_key("bench"));
+
     let (exit, data, talk) = run(&[
         "bench",
         "executions",
@@ -469,7 +479,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_bench_of_a_cluster_asks_each_owner() {
+async fn a_cluster_benchmark_sends_to_each_shard_owner() {
     let world = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=2).map(|id| world.join(id)).collect();

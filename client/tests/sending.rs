@@ -44,7 +44,7 @@ async fn send_many(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn order_and_once_only_survive_broken_streams_and_overload() {
+async fn signals_apply_once_and_in_order_despite_broken_streams_and_overload() {
     for seed in 1..=4 {
         let world = World::new(move |number, _| match mixed(seed, number) % 60 {
             0 => Fault::BreakBefore,
@@ -63,7 +63,7 @@ async fn order_and_once_only_survive_broken_streams_and_overload() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_is_killed_and_comes_back_is_waited_for() {
+async fn sending_resumes_after_the_server_restarts() {
     let world = World::faultless();
     let server = Server::start(&world);
     let address = server.address;
@@ -84,7 +84,7 @@ async fn a_server_that_is_killed_and_comes_back_is_waited_for() {
 }
 
 #[tokio::test]
-async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
+async fn a_lost_response_gives_an_unknown_outcome_and_a_resend_gets_the_original_receipt() {
     let world = World::new(|number, _| if number == 0 { Fault::Silent } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(3)).await;
@@ -101,7 +101,7 @@ async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
 }
 
 #[tokio::test]
-async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
+async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_continues() {
     let world = World::new(|_, s| if s.id == "bad" { Fault::Invalid } else { Fault::None });
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
@@ -117,7 +117,7 @@ async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
 }
 
 #[tokio::test]
-async fn overload_to_the_end_of_the_deadline_is_an_error_and_nothing_happened() {
+async fn overload_until_the_deadline_returns_an_error_and_applies_nothing() {
     // No attempt may be in flight at the deadline, because its outcome would be unknown.
     let world = World::new(|number, _| match number {
         ..2 => Fault::Overload,
@@ -133,7 +133,7 @@ async fn overload_to_the_end_of_the_deadline_is_an_error_and_nothing_happened() 
 }
 
 #[tokio::test]
-async fn no_server_is_unreachable_at_once_and_within_the_deadline() {
+async fn a_missing_server_is_reported_as_unreachable_within_the_deadline() {
     // Find a closed port, on a loopback address that no test server listens on.
     let address = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
@@ -167,7 +167,7 @@ async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
 }
 
 #[tokio::test]
-async fn the_last_client_gone_still_answers_what_was_handed_over() {
+async fn queued_signals_get_their_receipts_after_the_last_client_is_dropped() {
     let world = World::faultless();
     let server = Server::start(&world);
     let client = client(&server, Duration::from_secs(30)).await;
@@ -178,12 +178,13 @@ async fn the_last_client_gone_still_answers_what_was_handed_over() {
 
 /// The SDK's futures must be `Send`, so that applications can spawn them.
 #[tokio::test]
-async fn everything_can_be_spawned() {
+async fn the_futures_of_queries_and_commands_can_be_spawned() {
     use futures::StreamExt as _;
     use sojourn_client::{Command, Deactivation, ExecutionRef, Filter, Read};
     let server = Server::start(&World::faultless());
     let client = client(&server, Duration::from_secs(30)).await;
     let reference = ExecutionRef::Id("0-0-1".into());
+
     let queries = tokio::spawn({
         let client = client.clone();
         let reference = reference.clone();
@@ -208,6 +209,7 @@ async fn everything_can_be_spawned() {
         }
     });
     assert_eq!(queries.await.expect("it ends"), 9);
+
     let command = tokio::spawn(async move {
         let (mut output, captured) = sojourn_client::cli::Output::captured();
         let words = ["sojourn", "journey", "list", "--server", &server.url()].map(str::to_owned);

@@ -96,6 +96,7 @@ impl World {
         let number = state.arrived;
         state.arrived += 1;
         let fault = (state.plan)(number, signal);
+
         let error = |code: tonic::Code, cause: &str, retry_after_ms| {
             Some(v1::item_result::Result::Error(v1::ItemError {
                 code: code as i32,
@@ -112,6 +113,7 @@ impl World {
                 },
             }))
         };
+
         match fault {
             Fault::Overload => {
                 (fault, error(tonic::Code::ResourceExhausted, "overloaded_shard", 5))
@@ -147,6 +149,7 @@ impl State {
         if let Some(first) = self.receipts.get(&key) {
             return v1::Receipt { duplicate: true, ..first.clone() };
         }
+
         let customer = signal.identifiers.first().cloned().unwrap_or_default();
         let order = self.applied.entry(customer.value.clone()).or_default();
         let fate = if order.is_empty() {
@@ -159,6 +162,7 @@ impl State {
             })
         };
         order.push(signal.id.clone());
+
         let receipt = v1::Receipt {
             signal_id: signal.id.clone(),
             source: signal.source.clone(),
@@ -290,6 +294,7 @@ impl Server {
             .enable_all()
             .build()
             .expect("a runtime can be made");
+
         let guard = runtime.enter();
         // the runtime of an earlier server at this address may still be closing its socket
         let deadline = std::time::Instant::now() + std::time::Duration::from_secs(10);
@@ -304,6 +309,7 @@ impl Server {
         let listener = tokio::net::TcpListener::from_std(listener).expect("a runtime is entered");
         let address = listener.local_addr().expect("it is bound");
         drop(guard);
+
         let incoming =
             tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
         let node = Node { world: world.clone(), id };
@@ -312,6 +318,7 @@ impl Server {
             .add_service(executions_server::ExecutionsServer::new(node.clone()))
             .add_service(cluster_server::ClusterServer::new(node))
             .add_service(journeys_server::JourneysServer::new(world.clone()));
+
         runtime.spawn(router.serve_with_incoming(incoming));
         Server { address, runtime: Some(runtime) }
     }

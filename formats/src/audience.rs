@@ -149,6 +149,7 @@ impl AudienceFile {
         let mut input = table::with_encoding(input, &options.encoding)?;
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
+
         let mut table = match options.purpose {
             // Clients written for earlier releases send no file name, and do not expect the status
             // column that `of_export` can add.
@@ -156,6 +157,7 @@ impl AudienceFile {
             _ => Table::of_export(input, &options.name)?,
         };
         table.strips_apostrophes = options.purpose == ListPurpose::Import;
+
         let mut consent =
             ConsentReader::new(FileKind::Audience, &table.headings, &[], &options.consent);
         let mut profiles = Vec::from_iter(table.headings.iter().map(|_| Profile::default()));
@@ -173,11 +175,13 @@ impl AudienceFile {
             Ok(())
         })?;
         consent.finish();
+
         let amounts = profiles.iter().zip(&table.headings).filter(|(profile, heading)| {
             profile.is_mostly_numbers() && !is_code(&snake_case(heading))
         });
         let mut marks = amounts.filter_map(|(profile, _)| profile.decimal_comma);
         let decimal_comma = marks.next().filter(|first| marks.all(|mark| mark == *first));
+
         let channels = &mut options.channels;
         // Check consent even if the journey sends no messages, because it may pass people to a
         // journey that does.
@@ -186,6 +190,7 @@ impl AudienceFile {
             channels.phone =
                 !consent.has_column_for(Channel::Email) && !consent.has_column_for(Channel::All);
         }
+
         Ok(AudienceFile { table, rows, profiles, decimal_comma, consent, options })
     }
 
@@ -246,6 +251,7 @@ impl AudienceFile {
                     .to_owned(),
             );
         }
+
         for (index, column) in columns.iter().enumerate() {
             let is_value = matches!(column.role(), ColumnRole::Attribute | ColumnRole::Data);
             notes.extend(propose::date_warning(self, index).filter(|_| is_value));
@@ -263,6 +269,7 @@ impl AudienceFile {
                 ));
             }
         }
+
         let attributes = columns.iter().filter(|c| c.role() == ColumnRole::Attribute).count();
         let unused =
             columns.iter().filter(|c| c.role() == ColumnRole::Unspecified && !c.samples.is_empty());
@@ -273,8 +280,10 @@ impl AudienceFile {
                 crate::unpack::listed(&unused)
             ));
         }
+
         let key = columns.iter().find(|c| c.role() == ColumnRole::Key);
-        if let (Some(key), Some(usual)) = (key, hints.keys.first())
+        if let Some(key) = key
+            && let Some(usual) = hints.keys.first()
             && !hints.keys.contains(&key.name)
         {
             notes.push(format!(
@@ -283,6 +292,7 @@ impl AudienceFile {
                 key.name
             ));
         }
+
         notes
     }
 
@@ -343,11 +353,11 @@ pub(crate) fn sample(text: &str) -> String {
 /// The address in a cell such as `ann@example.org`, `Ann <ann@example.org>` or
 /// `mailto:ann@example.org`.
 fn email_address(cell: &str) -> Option<&str> {
-    let bare = match cell.strip_suffix('>').and_then(|rest| rest.split_once('<')) {
-        Some((_name, bare)) => bare.trim(),
+    let unbracketed = match cell.strip_suffix('>').and_then(|rest| rest.split_once('<')) {
+        Some((_name, address)) => address.trim(),
         None => cell,
     };
-    let bare = bare.strip_prefix("mailto:").unwrap_or(bare);
+    let bare = unbracketed.strip_prefix("mailto:").unwrap_or(unbracketed);
     let (local, domain) = bare.split_once('@')?;
     let is_stray = |c: char| c.is_whitespace() || c.is_control() || "@,;:<>\"()[]\\".contains(c);
     let is_label =

@@ -93,14 +93,16 @@ macro_rules! row {
 
         impl From<AuditRow> for Row {
             fn from(row: AuditRow) -> Row {
-                let (at, expires) = (timestamp(row.at), timestamp(row.expires));
+                let at = timestamp(row.at);
+                let expires = timestamp(row.expires);
                 Row { at, expires, $($field: row.$field,)* }
             }
         }
 
         impl From<Row> for AuditRow {
             fn from(row: Row) -> AuditRow {
-                let (at, expires) = (row.at.as_microsecond(), row.expires.as_microsecond());
+                let at = row.at.as_microsecond();
+                let expires = row.expires.as_microsecond();
                 AuditRow { at, expires, $($field: row.$field,)* }
             }
         }
@@ -206,6 +208,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
     let mut digest = Sha256::new();
     let mut verified = None::<Verified>;
     let mut text = String::new();
+
     for number in 1_u64.. {
         let at_line = |why: String| format!("line {number}: {why}");
         text.clear();
@@ -213,6 +216,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
         if read.map_err(|error| at_line(error.to_string()))? == 0 {
             break;
         }
+
         let line = serde_json::from_str(&text)
             .map_err(|error| at_line(format!("not a line of an audit export: {error}")))?;
         match (line, &mut verified) {
@@ -220,9 +224,7 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
                 return Err("the export was written by a later version of Sojourn; verify it with that version".into());
             }
             (Line::Header(header), None) => {
-                let rows = 0;
-                let chains = BTreeMap::new();
-                verified = Some(Verified { header, rows, chains });
+                verified = Some(Verified { header, rows: 0, chains: BTreeMap::new() });
             }
             (Line::Row(row), Some(verified)) => {
                 let row = AuditRow::from(*row);
@@ -247,8 +249,10 @@ pub fn verify(mut file: impl BufRead, mut visit: impl FnMut(AuditRow)) -> Result
             (_, None) => return Err(at_line("expected the export's header".into())),
             (Line::Header(_), Some(_)) => return Err(at_line("found a second header".into())),
         }
+
         digest.update(&text);
     }
+
     Err("the file is incomplete: it has no trailer".into())
 }
 

@@ -82,6 +82,7 @@ impl EventRows {
                 "whole numbers larger than 64 bits were imported as text to keep all their digits",
             );
         }
+
         let text_of = composed(text_of);
         let event: Value = serde_json::from_slice(&text_of)
             .map_err(|e| RowError::new("", format!("the {what} is not json: {e}")))?;
@@ -94,6 +95,7 @@ impl EventRows {
         // The CloudEvents specification treats a null attribute as absent.
         event.retain(|_, value| !value.is_null());
         unpack(&mut event)?;
+
         if !event.contains_key("specversion") {
             self.notes.add("to read JSON that is not CloudEvents, name its fields with --type, --customer and --time");
             return Err(RowError::new(
@@ -108,6 +110,7 @@ impl EventRows {
                 format!("unknown version {version:?}, expected \"1.0\""),
             ));
         }
+
         let kind = format!("{}{}", self.mapping.prefix, text(&event, "type")?);
         if !self.mapping.keep_types {
             names::refuse_reserved("type", &kind)?;
@@ -119,6 +122,7 @@ impl EventRows {
         };
         let id = names::signal_id(self.id(&event)?);
         let mut signal = Signal::with_id(kind, id).source(source);
+
         if event.contains_key("time") {
             signal = signal.time(self.mapping.time("time", text(&event, "time")?)?);
         }
@@ -139,6 +143,7 @@ impl EventRows {
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
             signal = signal.traceparent(trace);
         }
+
         Ok(signal)
     }
 }
@@ -203,6 +208,7 @@ fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
         .trim()
         .to_ascii_lowercase();
     let is_text = is_text_media_type(&media);
+
     if let Some(packed) = event.remove("data_base64") {
         let wrong = |message: &str| RowError::new("data_base64", message);
         if event.contains_key("data") {
@@ -222,6 +228,7 @@ fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
             event.insert("data".to_owned(), data);
         }
     }
+
     let wrong = |message: String| Err(RowError::new("datacontenttype", message));
     match event.get("data") {
         // Many HTTP clients send text/plain by default. Read as text, the fields would be hidden

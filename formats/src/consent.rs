@@ -202,6 +202,7 @@ impl ConsentReader {
         let Some((first, _)) = open.first() else {
             return Ok(());
         };
+
         let questions =
             Vec::from_iter(open.iter().map(|(_, question)| question.as_str())).join("; ");
         let name = &first.name;
@@ -213,6 +214,7 @@ impl ConsentReader {
             ""
         };
         let column = |meaning: &str| flag(&format!("{name}={meaning}"));
+
         let mut ways = Vec::new();
         if let Some(value) = first.unknown_values().first() {
             let answer = flag(&format!("{name}:{value}=unsubscribed"));
@@ -240,6 +242,7 @@ impl ConsentReader {
             )),
         }
         ways.push(format!("{} to disregard the column", column("ignore")));
+
         Err(format!(
             "{questions}. Answer with {}. In the API, use the field `consent`",
             ways.join("; or ")

@@ -69,6 +69,7 @@ impl Course {
         };
         // Email addresses are case-insensitive.
         let key = hash(name, if name == "email" { &folded } else { value });
+
         let time = signal.wire.time;
         let last = match self.last.entry(hash(name, folded.trim_end_matches('.'))) {
             Entry::Vacant(entry) => {
@@ -82,6 +83,7 @@ impl Course {
             *last = Last { time, key };
             return None;
         }
+
         let before = last.time;
         last.time = time.or(before);
         before
@@ -119,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn customers_that_differ_in_capitals_alone_are_noticed() {
+    fn customer_keys_that_differ_only_in_case_cause_a_warning() {
         let note = |keys: &[(&str, &str)]| {
             let mut course = Course::default();
             for (name, value) in keys {

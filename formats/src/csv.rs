@@ -54,8 +54,10 @@ impl CsvRows {
         let Opened { reader, notes, contents, .. } = opened;
         let mut mapping = mapping.clone();
         if contents.is_table {
-            (mapping.separator, mapping.escape) = (Some(b','), None);
+            mapping.separator = Some(b',');
+            mapping.escape = None;
         }
+
         let has_stages = !mapping.stage_columns.is_empty();
         if has_stages
             && (mapping.kind.is_some() || mapping.constant.is_some() || mapping.time.is_some())
@@ -63,6 +65,7 @@ impl CsvRows {
             let text = "--stage-column gives each event its type and time; omit --type, --type-const and --time";
             return Err(OpenError::Mapping(text.to_owned()));
         }
+
         let mut preamble = Preamble::new(reader, mapping.escape);
         let mut header = Header::find(&mut preamble, &mapping)?;
         take_id_forms(&mut mapping, &header.columns.names);
@@ -72,6 +75,7 @@ impl CsvRows {
                 field.form = forms.get(field.column).copied().unwrap_or(Form::Text);
             }
         }
+
         let ids = match (&mapping.id, &mapping.time) {
             _ if mapping.without_ids => None,
             (Some(_), _) => None,
@@ -86,6 +90,7 @@ impl CsvRows {
                 Some(RowIds::new(&[name.as_bytes(), start]))
             }
         };
+
         if header.columns.respelled {
             let keys = header.columns.data.iter().map(|field| field.key.trim_matches([':', '"']));
             notes.add(&format!(
@@ -93,6 +98,7 @@ impl CsvRows {
                 keys.collect::<Vec<_>>().join(", ")
             ));
         }
+
         let mut rows = preamble.rows_from(header.index, header.separator);
         rows.advance().map_err(unreadable)?;
         Ok(CsvRows {
@@ -127,32 +133,37 @@ impl CsvRows {
             .map_err(|e| format!("after row {}: cannot continue reading: {e}", self.number))?;
         if more {
             self.number += 1;
-            // Hash a numeric customer key as `1001` even if it is written `1001.0`. Other cells are
-            // hashed as written, so that `:number` changes a row's ID only if it also changes the
-            // row's customer key.
-            let key = self.columns.customer[0];
-            let whole = match self.columns.ids[0].form {
-                Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
-                _ => None,
-            };
-            if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
-                // Leave unnamed columns out of the ID. They usually hold row numbers, which differ
-                // between exports.
-                let names = self.columns.names.iter().map(Some).chain(std::iter::repeat(None));
-                let is_error =
-                    |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
-                let cells =
-                    self.rows.record.iter().enumerate().map(|(column, cell)| match &whole {
-                        Some(whole) if column == key => whole.as_bytes(),
-                        _ if is_error(cell) => &[],
-                        _ => cell,
-                    });
-                let named =
-                    cells.zip(names).filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
-                self.id = ids.next(named.map(|(cell, _)| cell));
-            }
+            self.derive_row_id();
         }
         Ok(more)
+    }
+
+    /// Derives an ID from the current row's cells, if the mapping needs one.
+    fn derive_row_id(&mut self) {
+        // Hash a numeric customer key as `1001` even if it is written `1001.0`. Other cells are
+        // hashed as written, so that `:number` changes a row's ID only if it also changes the
+        // row's customer key.
+        let key = self.columns.customer[0];
+        let whole = match self.columns.ids[0].form {
+            Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
+            _ => None,
+        };
+
+        if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
+            // Leave unnamed columns out of the ID. They usually hold row numbers, which differ
+            // between exports.
+            let names = self.columns.names.iter().map(Some).chain(std::iter::repeat(None));
+            let is_error =
+                |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
+            let cells = self.rows.record.iter().enumerate().map(|(column, cell)| match &whole {
+                Some(whole) if column == key => whole.as_bytes(),
+                _ if is_error(cell) => &[],
+                _ => cell,
+            });
+            let named =
+                cells.zip(names).filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
+            self.id = ids.next(named.map(|(cell, _)| cell));
+        }
     }
 
     /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told
@@ -176,6 +187,7 @@ impl CsvRows {
                 self.event_number += 1;
                 return Ok(Some(Row { number: self.event_number, line: self.line(), signal }));
             }
+
             if !self.advance()? {
                 return Ok(None);
             }
@@ -183,12 +195,14 @@ impl CsvRows {
             if self.rows.is_blank() {
                 continue;
             }
+
             let mark = self.read_consent()?;
             if self.columns.stages.is_empty() {
                 let signal = self.signal().map(|signal| mark.apply(signal));
                 self.see_order(signal.as_ref().ok());
                 return Ok(Some(Row { number: self.number, line: self.line(), signal }));
             }
+
             let events = self.stage_events(mark).unwrap_or_else(|error| vec![Err(error)]);
             self.see_order(events.iter().flatten().next());
             self.events = events.into();
@@ -258,6 +272,7 @@ impl CsvRows {
         self.check_width()?;
         let row_id = self.columns.id.map(|column| self.name(column)).transpose()?;
         let common = mark.apply(self.complete(Signal::with_id("", ""))?);
+
         let mut events = Vec::new();
         for stage in &self.columns.stages {
             let heading = &self.columns.names[stage.column];
@@ -284,6 +299,7 @@ impl CsvRows {
                 signal
             }));
         }
+
         events.sort_by_key(|event| event.as_ref().ok().and_then(|signal| signal.wire.time));
         Ok(events)
     }
@@ -393,6 +409,7 @@ impl CsvRows {
                     ),
                 ));
             }
+
             let name = &self.columns.names[field.column];
             let semicolons = self.rows.separator == b';';
             let value = match field.decimal_comma {
@@ -404,10 +421,12 @@ impl CsvRows {
             let Some(value) = value else {
                 continue;
             };
+
             json.push(if json.is_empty() { b'{' } else { b',' });
             json.extend_from_slice(field.key.as_bytes());
             json.extend_from_slice(value.as_bytes());
         }
+
         if json.is_empty() {
             return Ok(None);
         }

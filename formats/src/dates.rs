@@ -54,6 +54,7 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
             ));
         }
     }
+
     let mut parts = Parts::default();
     for word in text.split(|c: char| c.is_whitespace() || c == ',') {
         // Ignore a zone name in parentheses, as in `GMT+0100 (Central European Time)`.
@@ -64,6 +65,7 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
             return Ok(None);
         }
     }
+
     let text = parts.written(order)?;
     Ok(text.map(|text| Usual { text, zone: parts.zone }))
 }
@@ -223,6 +225,7 @@ impl Parts {
             1 | 2 => 1900 + value,
             _ => value,
         };
+
         Ok(match (&self.numbers[..], self.month) {
             ([(first, 4), day], Some((month, _))) => Some((*first, month, day.0)),
             ([day, last], Some((month, _))) => Some((year(*last), month, day.0)),

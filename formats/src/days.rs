@@ -64,16 +64,19 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     if is_unknown_number(text) || text == "0" || text.starts_with("0000-00-00") {
         return Ok(None);
     }
+
     let explain = |why: &str| format!("{} {why}", shortened(text));
     let invalid = || explain("is not a valid date");
     let usual = |text: &str| {
         dates::usual(text, mapping.date_order).map_err(|why| explain(&why))?.ok_or_else(invalid)
     };
+
     if let Some((first, second, mark, "" | ".")) = leading_numbers(text) {
         let day = usual(&format!("{first}{mark}{second}{mark}{LEAP_YEAR}"))?.text;
         let day: Date = day.parse().map_err(|_| invalid())?;
         return Ok(Some(day.strftime("--%m-%d").to_string()));
     }
+
     // As Unix time, 900517 and 17051990 would be in 1970, but they are more likely dates without
     // their separators.
     let whole = text.strip_suffix(".0").unwrap_or(text);
@@ -83,6 +86,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     {
         return Ok(Some(stored));
     }
+
     let (iso, has_zone) = match Pieces::parse(text) {
         Ok(pieces) => (text.to_owned(), pieces.time_zone_annotation().is_some()),
         Err(_) => usual(text).map(|usual| (usual.text, usual.zone.is_some()))?,
@@ -90,6 +94,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     let pieces = Pieces::parse(&iso).map_err(|_| invalid())?;
     let mut day = pieces.date();
     let time = pieces.time().filter(|time| *time != Time::midnight());
+
     // Two digits do not give the century, but nobody is born in the future.
     if !text.contains(&day.year().to_string())
         && day > TimeZone::UTC.to_datetime(Timestamp::now()).date()
@@ -97,6 +102,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     {
         day = day.with().year(day.year() - 100).build().map_err(|_| invalid())?;
     }
+
     Ok(match time {
         // Keep the offset: a journey that starts on this date uses the day as written, which
         // converting to UTC could change.

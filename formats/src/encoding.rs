@@ -53,6 +53,7 @@ impl<R: BufRead> Decoded<R> {
             Some(_) => None,
             None => declared(start)?,
         };
+
         raw.consume(marked.map_or(0, |(_, length)| length));
         let form = match found.or(declared.filter(|encoding| !encoding.is_single_byte())) {
             None => Form::Ascii(0),
@@ -85,8 +86,8 @@ impl Form {
 /// evidently wrong.
 fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     let name = || {
-        let text = start.trim_ascii_start().strip_prefix(b"<?xml")?;
-        let text = text.split(|byte| *byte == b'>').next()?;
+        let text =
+            start.trim_ascii_start().strip_prefix(b"<?xml")?.split(|byte| *byte == b'>').next()?;
         let (_, text) = std::str::from_utf8(text).ok()?.split_once("encoding")?;
         let text = text.trim_start().strip_prefix('=')?.trim_start();
         let quote = text.chars().next().filter(|c| matches!(c, '"' | '\''))?;
@@ -131,6 +132,7 @@ fn is_western(text: &[u8]) -> bool {
     let letter = |byte: u8| byte.is_ascii_alphabetic() || byte >= 0xc0;
     let mut beyond = 0;
     let mut pairs = 0;
+
     for (at, byte) in text.iter().enumerate().filter(|(_, byte)| !byte.is_ascii()) {
         let before = at.checked_sub(1).map_or(b' ', |at| text[at]);
         let after = text.get(at + 1).copied().unwrap_or(b' ');
@@ -161,6 +163,7 @@ fn is_western(text: &[u8]) -> bool {
             _ => {}
         }
     }
+
     2 * pairs <= beyond
 }
 
@@ -176,6 +179,7 @@ impl Other {
                     ),
                 ));
             }
+
             self.text.clear();
             self.taken = 0;
             let bytes = raw.fill_buf()?;
@@ -188,6 +192,7 @@ impl Other {
                 self.ended,
             );
             raw.consume(read);
+
             // Return the valid text first, and report the malformed bytes once it has been
             // consumed.
             self.broken = matches!(result, DecoderResult::Malformed(..));
@@ -223,6 +228,7 @@ impl<R: BufRead> BufRead for Decoded<R> {
                 };
             }
         }
+
         match &mut self.form {
             Form::Ascii(_) | Form::Utf8 => self.raw.fill_buf(),
             Form::Other(other) => {

@@ -149,11 +149,19 @@ impl Events {
             }
             self.reader.consume(1);
         }
+
         self.form = Some(Form::Values(array));
         self.begin = self.ends + 1;
+        self.buffer_value()?;
+        Ok(true)
+    }
+
+    /// Copies the JSON value at the reader's position into the buffer.
+    fn buffer_value(&mut self) -> Result<(), String> {
         let mut depth = 0_usize;
         let mut quoted = false;
         let mut escaped = false;
+
         loop {
             let begin = self.begin;
             let bytes = self
@@ -162,13 +170,14 @@ impl Events {
                 .map_err(|e| format!("line {begin}: cannot continue reading: {e}"))?;
             if bytes.is_empty() {
                 return if depth == 0 && !quoted {
-                    Ok(true)
+                    Ok(())
                 } else {
                     Err(format!(
                         "the event that starts on line {begin} is never closed; is the file complete?"
                     ))
                 };
             }
+
             let mut ended = false;
             let mut taken = 0;
             for byte in bytes {
@@ -198,14 +207,15 @@ impl Events {
                     break;
                 }
             }
-            let taken = &bytes[..taken];
-            let length = taken.len();
-            let ends = taken.iter().filter(|byte| **byte == b'\n').count() as u64;
-            self.buffer.extend_from_slice(taken);
-            self.reader.consume(length);
+
+            let chunk = &bytes[..taken];
+            let ends = chunk.iter().filter(|byte| **byte == b'\n').count() as u64;
+            self.buffer.extend_from_slice(chunk);
+            self.reader.consume(taken);
             self.ends += ends;
+
             if ended {
-                return Ok(true);
+                return Ok(());
             }
             if self.buffer.len() as u64 > LONGEST {
                 return Err(format!("line {begin}: the event is longer than 16 MiB"));

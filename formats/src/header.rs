@@ -75,6 +75,7 @@ impl Header {
         let mut why: Option<(usize, OpenError)> = None;
         let filled = |found: &Option<(usize, OpenError)>| found.as_ref().map_or(0, |f| f.0);
         let mut index = 0;
+
         while preamble.has_row(index).map_err(unreadable)? {
             let mut best = None;
             for separator in mapping.separator.map_or(preamble.separators(), |given| vec![given]) {
@@ -86,6 +87,7 @@ impl Header {
                         continue;
                     }
                 };
+
                 let count = names.iter().filter(|name| !name.is_empty()).count();
                 match Columns::new(names, mapping) {
                     Ok(columns) => {
@@ -97,11 +99,13 @@ impl Header {
                     Err(_) => {}
                 }
             }
+
             if why.is_none() || (filled(&why) < 2 && filled(&best) > filled(&why)) {
                 why = best;
             }
             index += 1;
         }
+
         let empty = "the file is empty, expected a header line with the column names";
         Err(why.map_or_else(|| OpenError::File(empty.to_owned()), |(_, wrong)| wrong))
     }
@@ -150,6 +154,7 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
         let small = name.trim().nfc().collect::<String>().to_lowercase();
         found = columns(&|other| other.to_lowercase() == small);
     }
+
     match found[..] {
         [column] => Ok(column),
         [] => {
@@ -192,6 +197,7 @@ impl Columns {
         let mut mapping = mapping.clone();
         let id_forms = take_id_forms(&mut mapping, &names);
         let mapping = &mapping;
+
         let one = |key: &str, name: &Option<String>| {
             name.as_ref().map(|n| find(&names, key, n)).transpose()
         };
@@ -199,6 +205,7 @@ impl Columns {
         let time = one("time", &mapping.time)?;
         let time_of_day = one("time-of-day", &mapping.time_of_day)?;
         let kind = one("type", &mapping.kind)?;
+
         let stages = stages::resolve(&names, &mapping.stage_columns)?;
         if kind.is_none() && mapping.constant.is_none() && stages.is_empty() {
             let has_addresses = names.iter().any(|name| address_channel(name).is_some());
@@ -212,6 +219,7 @@ impl Columns {
                 names.join(", ")
             ));
         }
+
         if mapping.customer.is_empty() {
             return Err(format!(
                 "the customer is not mapped; add --customer NAME=COLUMN (the columns are {})",
@@ -223,32 +231,18 @@ impl Columns {
             .iter()
             .map(|i| find(&names, "customer", &i.value))
             .collect::<Result<Vec<_>, _>>()?;
-        // Listed columns keep the mapping's spelling, so that journeys find them however the file
-        // capitalises them.
-        let listed = |key: &str, list: &[String], form: Form| {
-            list.iter()
-                .map(|name| {
-                    let typed = FORMS
-                        .iter()
-                        .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, *form)))
-                        .filter(|_| form == Form::Text && !names.contains(name));
-                    let is_typed = typed.is_some() || form != Form::Text;
-                    let (name, form) = typed.unwrap_or((name, form));
-                    find(&names, key, name)
-                        .map(|column| Field { is_typed, ..field(column, name, form) })
-                })
-                .collect::<Result<Vec<Field>, String>>()
-        };
+
         // If the file and the mapping capitalise names differently, unlisted columns follow the
         // mapping too, as journeys will expect.
         let case =
             Case::of(mapping).filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));
-        let attributes = listed("attributes", &mapping.attributes, Form::Text)?;
-        let mut data = listed("data-json", &mapping.data_json, Form::Json)?;
+
+        let attributes = listed_fields(&names, "attributes", &mapping.attributes, Form::Text)?;
+        let mut data = listed_fields(&names, "data-json", &mapping.data_json, Form::Json)?;
         let has = |fields: &[Field], column: usize| fields.iter().any(|f| f.column == column);
         let texts = match &mapping.data {
-            Some(list) => listed("data", list, Form::Text)?,
+            Some(list) => listed_fields(&names, "data", list, Form::Text)?,
             None => (0..names.len())
                 .filter(|c| {
                     id != Some(*c)
@@ -265,20 +259,8 @@ impl Columns {
         let texts: Vec<Field> = texts.into_iter().filter(|f| !has(&data, f.column)).collect();
         data.extend(texts);
         data.sort_by_key(|f| f.column);
-        for (at, one) in data.iter().enumerate() {
-            let same = |other: &&Field| other.key == one.key && other.column != one.column;
-            if let Some(other) = data[at..].iter().find(same)
-                && !names[one.column].is_empty()
-            {
-                return Err(format!(
-                    "two columns have the same name, {:?} ({} and {}), and one of them would be lost; rename one, or \
-                     choose the columns with --data",
-                    names[one.column],
-                    one.column + 1,
-                    other.column + 1
-                ));
-            }
-        }
+        check_distinct_keys(&data, &names)?;
+
         let differs = |field: &Field| spelled(&names[field.column]) != names[field.column];
         let respelled = mapping.data.is_none() && data.iter().any(differs);
         let ids = Vec::from_iter(customer.iter().copied().chain(id).zip(id_forms));
@@ -297,6 +279,46 @@ impl Columns {
             names,
         })
     }
+}
+
+/// Finds the columns that the option `key` lists. They keep the mapping's spelling, so that
+/// journeys find them however the file capitalises them.
+fn listed_fields(
+    names: &[String],
+    key: &str,
+    list: &[String],
+    form: Form,
+) -> Result<Vec<Field>, String> {
+    list.iter()
+        .map(|name| {
+            let typed = FORMS
+                .iter()
+                .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, *form)))
+                .filter(|_| form == Form::Text && !names.contains(name));
+            let is_typed = typed.is_some() || form != Form::Text;
+            let (name, form) = typed.unwrap_or((name, form));
+            find(names, key, name).map(|column| Field { is_typed, ..field(column, name, form) })
+        })
+        .collect()
+}
+
+/// Fails if two named columns would be stored under the same key.
+fn check_distinct_keys(data: &[Field], names: &[String]) -> Result<(), String> {
+    for (at, one) in data.iter().enumerate() {
+        let same = |other: &&Field| other.key == one.key && other.column != one.column;
+        if let Some(other) = data[at..].iter().find(same)
+            && !names[one.column].is_empty()
+        {
+            return Err(format!(
+                "two columns have the same name, {:?} ({} and {}), and one of them would be lost; rename one, or \
+                 choose the columns with --data",
+                names[one.column],
+                one.column + 1,
+                other.column + 1
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The capitalisation style of column names.

@@ -82,7 +82,8 @@ impl Event {
     /// own.
     pub fn date(&mut self, arrived_at: i64) {
         if self.signal.time.is_none() {
-            (self.signal.time, self.signal.exact_time) = (Some(arrived_at), true);
+            self.signal.time = Some(arrived_at);
+            self.signal.exact_time = true;
         }
     }
 }
@@ -146,7 +147,9 @@ impl Items {
                 }
                 _ => {}
             }
-            if let (None, Some(why)) = (&item.exceeded, other.exceeded) {
+            if item.exceeded.is_none()
+                && let Some(why) = other.exceeded
+            {
                 item.event = Err(Skip::Invalid(why.clone()));
                 item.exceeded = Some(why);
             }
@@ -162,9 +165,11 @@ impl Items {
         if self.items.len() == EVENTS {
             return Err(too_many_events());
         }
+
         for opt_out in &mut opt_outs {
             opt_out.find_message_ids(json);
         }
+
         self.bytes += opt_outs.iter().map(OptOut::bytes).sum::<usize>();
         self.bytes += match &event {
             Ok(event) => {
@@ -182,6 +187,7 @@ impl Items {
                 SIGNAL_BYTES >> 20
             )));
         }
+
         let excerpt = json[..json.floor_char_boundary(EXCERPT_BYTES)].to_owned();
         self.items.push(Item { event, opt_outs, exceeded: None, excerpt });
         Ok(())

@@ -18,7 +18,9 @@ pub fn import_definition(
 ) -> Result<Option<String>, String> {
     let mut all: BTreeSet<&String> = types.iter().collect();
     let known = published.map(Definition::read).transpose()?;
-    if let (Some(text), Some(known)) = (published, &known) {
+    if let Some(text) = published
+        && let Some(known) = &known
+    {
         let generated = generate(name, &known.touchpoints.iter().collect());
         // Earlier releases wrote the same text without its last line.
         if text != generated && Some(text) != generated.strip_suffix(KEEP_REPEATS) {

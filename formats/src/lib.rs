@@ -191,6 +191,7 @@ impl Reader {
             let text = "--stage-column applies only to tables: csv, xlsx and parquet";
             return Err(OpenError::Mapping(text.to_owned()));
         }
+
         let mut read = opened.read.clone();
         let mut size = opened.size;
         let mut notes = opened.notes.clone();
@@ -213,10 +214,13 @@ impl Reader {
             }
             Format::Ocel => {
                 let (rows, again) = logs::LogRows::ocel(opened, reopen, settings)?;
-                (read, size, notes) = (again.read, again.size, again.notes);
+                read = again.read;
+                size = again.size;
+                notes = again.notes;
                 Rows::Log(Box::new(rows))
             }
         };
+
         let placeholders = placeholders::Placeholders::new(&settings.missing);
         Ok(Reader {
             rows,
@@ -254,6 +258,7 @@ impl Reader {
             Rows::Records(rows) => rows.next_row(),
             Rows::Log(rows) => rows.next_row(),
         }?;
+
         if !matches!(self.rows, Rows::Csv(_))
             && let Some(Row { signal: Ok(signal), .. }) = &row
             && signal
@@ -270,6 +275,7 @@ impl Reader {
         if let Some(Row { signal: Ok(signal), .. }) = &row {
             self.text_dates.see(&signal.wire.attributes, &self.notes);
         }
+
         Ok(row.map(|row| Row {
             signal: row.signal.and_then(|signal| self.placeholders.check(signal)),
             ..row

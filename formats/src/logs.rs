@@ -103,6 +103,7 @@ impl LogRows {
                 return Err(OpenError::Mapping(text));
             }
         }
+
         let mut mapping = mapping.clone();
         if mapping.constant.is_none() {
             mapping.kind.get_or_insert_with(|| key::ACTIVITY.to_owned());
@@ -111,6 +112,7 @@ impl LogRows {
         if mapping.customer.is_empty() {
             mapping.customer = vec![Identifier::new(CASE, key::CASE)];
         }
+
         let ids = mapping.id.is_none() && !mapping.without_ids;
         Ok(LogRows {
             first: events.next().map_err(OpenError::File)?,
@@ -175,6 +177,7 @@ impl LogRows {
                 name(event, key)
             }
         };
+
         let id = match &mapping.id {
             Some(key) => match (name(event, key)?, event.get(key::CASE), &self.events) {
                 // An OCEL event is repeated for each case that it relates to, so each copy needs
@@ -195,6 +198,7 @@ impl LogRows {
         if mapping.activities_only {
             return Ok(Signal::with_id(kind, id));
         }
+
         if mapping.case_attributes {
             let own = event.attributes.iter().map(|attribute| ("", attribute));
             let of_case = event.case.iter().flat_map(|case| &case.attributes);
@@ -204,6 +208,7 @@ impl LogRows {
             self.time_fields
                 .extend(times.map(|(prefix, attribute)| format!("{prefix}{}", attribute.key)));
         }
+
         let source = mapping.source.as_deref().unwrap_or(SOURCE);
         let mut signal = Signal::with_id(kind, id).source(source);
         signal.wire.identifiers = crate::identifiers::filled(
@@ -211,12 +216,14 @@ impl LogRows {
             |i| filled(event, &i.value).is_err(),
             |i| exact(&i.value).map(Cow::into_owned),
         )?;
+
         let key = mapping.time.as_deref().unwrap_or(key::TIME);
         let mut time = name(event, key)?;
         if let Some(key) = &mapping.time_of_day {
             time = Cow::Owned(format!("{time} {}", name(event, key)?));
         }
         signal = signal.time(mapping.time(key, &time)?);
+
         if let Some(data) = self.data.object(event, mapping)? {
             signal = signal.data_bytes(data);
         }

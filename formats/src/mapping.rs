@@ -170,6 +170,7 @@ impl Mapping {
         if file.time_of_day.is_some() && file.time.is_none() {
             return Err("time-of-day needs time, the column with the date".to_owned());
         }
+
         let zone = file
             .time_zone
             .map(|name| {
@@ -194,6 +195,7 @@ impl Mapping {
             Some(_) => return Err("escape must be a single character, such as \\".to_owned()),
         };
         let encoding = file.encoding.as_deref().map(encoding).transpose()?;
+
         Ok(Mapping {
             format: file.format,
             id: file.id,
@@ -309,6 +311,7 @@ impl Mapping {
             self.data_json,
             self.attributes
         );
+
         // Newer options are appended only when set, so that existing mappings keep their
         // fingerprints.
         if (self.separator, self.encoding, self.date_order) != (None, None, None) {
@@ -331,6 +334,7 @@ impl Mapping {
         if let Some(name) = &self.object_type {
             text.push_str(&format!("|object type {name:?}"));
         }
+
         hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
     }
 }

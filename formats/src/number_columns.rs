@@ -142,6 +142,7 @@ impl Candidate {
             return;
         }
         self.values += 1;
+
         let bare = cell.trim_matches(['$', '€', '£', '¥', '₹', ' ', '\u{a0}']);
         let is_code = matches!(bare.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
             || !bare.ends_with(|c: char| c.is_ascii_digit())
@@ -156,6 +157,7 @@ impl Candidate {
             let digits = bare.trim_start_matches('-');
             fits = [!digits.starts_with("0,"), !digits.starts_with("0.")];
         }
+
         self.numeric += u64::from(fits.contains(&true));
         let example = || (line, shortened(cell));
         for (misfit, fits) in self.misfits.iter_mut().zip(fits) {
@@ -217,6 +219,7 @@ pub(crate) fn choose(
         };
         found.notes.push(format!("column {name:?} looks like numbers but is read as text: {why}"));
     }
+
     found.names = (!names.is_empty()).then(|| crate::unpack::listed(&names));
     found
 }

@@ -18,6 +18,7 @@ pub(super) fn json(
     semicolons: bool,
 ) -> Result<String, &'static str> {
     const WRONG: &str = "is not a number; omit :number to import the column as text, or remove the other characters";
+
     let plain: String = text.chars().filter(|c| !BLANKS.contains(c)).collect();
     let (sign, plain) = match plain.strip_prefix(['-', '\u{2212}']) {
         Some(rest) => ("-", rest),
@@ -28,6 +29,7 @@ pub(super) fn json(
         Some((whole, decimals)) => (whole, Some(decimals)),
         None => (plain, None),
     };
+
     let groups: Vec<&str> = whole.split(group).collect();
     if !are_groups(&groups) {
         return Err(match comma {
@@ -38,6 +40,7 @@ pub(super) fn json(
             None => "has a comma; use --decimal-comma if it is the decimal separator",
         });
     }
+
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let point = semicolons
         && (1..=3).contains(&whole.len())
@@ -46,6 +49,7 @@ pub(super) fn json(
     if comma.is_none() && (groups.len() == 2 && decimals.is_none() || point) {
         return Err(AMBIGUOUS);
     }
+
     let whole = groups.concat();
     let empty = whole.is_empty() && decimals.is_none_or(str::is_empty);
     if empty || !digits(&whole) || !decimals.is_none_or(digits) {
@@ -56,6 +60,7 @@ pub(super) fn json(
             Err(_) => Err(WRONG),
         };
     }
+
     let whole = match whole.trim_start_matches('0') {
         "" => "0",
         rest => rest,
@@ -91,6 +96,7 @@ pub fn keep_digits(json: &[u8]) -> Cow<'_, [u8]> {
     let mut kept: Vec<u8> = Vec::new();
     let mut copied = 0;
     let mut at = 0;
+
     while let Some(byte) = json.get(at) {
         match byte {
             b'"' => {
@@ -107,6 +113,7 @@ pub fn keep_digits(json: &[u8]) -> Cow<'_, [u8]> {
                 while json.get(at).is_some_and(part) {
                     at += 1;
                 }
+
                 let number = &json[begin..at];
                 let whole = number[1..].iter().all(u8::is_ascii_digit);
                 let fits = |number: &[u8]| {
@@ -123,6 +130,7 @@ pub fn keep_digits(json: &[u8]) -> Cow<'_, [u8]> {
             _ => at += 1,
         }
     }
+
     if copied == 0 {
         return Cow::Borrowed(json);
     }

@@ -31,6 +31,7 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
         let message = format!("the event is {}, expected an object", kind_of(&event));
         return Err(RowError::new("", message));
     }
+
     let mut mapping = Mapping { keep_types: true, ..Mapping::default() };
     if let Some(customer) = event.get_mut(CUSTOMER)
         && !customer.is_null()
@@ -47,12 +48,14 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
         mapping.customer = vec![Identifier::new(name, CUSTOMER)];
         *customer = value.into();
     }
+
     let bytes = event.to_string().into_bytes();
     let wrong = |message: String| RowError::new("", message);
     let mut reader = Reader::from_bytes(bytes, Format::Cloudevents, &mapping)
         .map_err(|error| wrong(error.to_string()))?;
     let mut signal =
         reader.next_row().map_err(wrong)?.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
+
     signal.wire.r#type = names::live_type("type", signal.wire.r#type)?;
     Ok(signal.wire)
 }

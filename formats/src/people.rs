@@ -105,7 +105,7 @@ mod tests {
     fn rows_are_connected_through_listed_identifiers_only() {
         let names = ["crm_id", "email", "visitor"].map(str::to_owned).to_vec();
         let mut people = People::new(Settings::new(names, vec![], vec![]).expect("settings"));
-        let rows = [
+        let identifiers = [
             &[("visitor", "v")][..],
             &[("crm_id", "7")],
             &[("visitor", "v"), ("email", "Ada@example.com")],
@@ -114,7 +114,7 @@ mod tests {
             &[("crm_id", "null"), ("email", "cy@example.com")],
             &[("loan", "1"), ("email", "ada@example.com")],
         ];
-        let rows = rows
+        let rows = identifiers
             .map(|row| row.iter().fold(Signal::with_id("t", "1"), |s, (n, v)| s.customer(*n, *v)));
         let unknown = rows.each_ref().map(|row| people.see(row).len());
         assert_eq!(unknown, [1, 1, 1, 0, 1, 1, 0]);

@@ -243,6 +243,7 @@ impl Preset {
             check_value(name, value)?;
         }
         check_value(URL, url)?;
+
         let mut values = Values::default();
         for Setting { name, description, default, .. } in settings {
             let value = match (given.get(name), default) {
@@ -256,6 +257,7 @@ impl Preset {
             };
             values.0.insert(name.clone(), value);
         }
+
         let url = match url {
             "" => values.fill(&self.manifest.url),
             given => Ok(given.trim_end_matches('/').to_owned()),
@@ -334,6 +336,7 @@ impl Values {
                 rest = inner;
                 continue;
             };
+
             let unknown = || format!("`${{{name}}}` is not a setting in preset.yaml");
             filled.push_str(&self.0.get(name).ok_or_else(unknown)?.clone()?);
             if filled.len() > 2 * FILE_BYTES {
@@ -344,6 +347,7 @@ impl Values {
             rest = after;
         }
         filled.push_str(rest);
+
         for (name, value) in &self.0 {
             if value.as_ref().is_ok_and(|value| !value.is_empty()) {
                 filled = filled.replace(&format!("# If {name} is set: "), "");
@@ -420,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_follow_from_earlier_ones_and_are_needed_only_where_used() {
+    fn defaults_can_use_earlier_settings_and_a_setting_is_required_only_where_used() {
         let zoho = built_in("zoho_desk");
         let region = |value: &str| BTreeMap::from([("region".to_owned(), value.to_owned())]);
         let values = zoho.values(&region("eu"), "").unwrap();

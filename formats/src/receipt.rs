@@ -36,6 +36,7 @@ pub fn receipt_json(receipt: &Receipt) -> Value {
             value
         })
         .collect();
+
     let mut value = json!({
         "fate": receipt.word(),
         "first_fate": receipt.first_word(),
@@ -53,6 +54,7 @@ pub fn receipt_json(receipt: &Receipt) -> Value {
         "parts": parts,
         "notes": receipt.notes,
     });
+
     if let Value::Object(fields) = &mut value {
         fields.retain(|_, field| !field.is_null());
     }

@@ -130,6 +130,7 @@ impl RecordRows {
         if first.as_ref().is_some_and(is_cloud_event) {
             cloudevents::check_mapping(settings).map_err(OpenError::Mapping)?;
         }
+
         let mut fields = Vec::new();
         if let Some(Ok(first)) = &first {
             // Truncate the paths to bound memory: thousands of fields can share one huge parent
@@ -144,6 +145,7 @@ impl RecordRows {
                 ));
             }
         }
+
         if settings.customer.is_empty() {
             return Err(OpenError::Mapping(format!(
                 "the customer is not mapped; add --customer NAME=FIELD (the fields are {})",
@@ -154,6 +156,7 @@ impl RecordRows {
             let text = "--separator and --escape apply only to csv";
             return Err(OpenError::Mapping(text.to_owned()));
         }
+
         let is_free =
             |n: usize| settings.id.is_none() && settings.columns().all(|used| used != fields[n]);
         Ok(RecordRows {
@@ -195,7 +198,10 @@ impl RecordRows {
             .and_then(|(orders, record)| scalar(path::get(record, orders.column())?));
         let signal = record.and_then(|record| Ok(mark.apply(self.signal(record)?)));
         let line = self.records.events.line();
-        if let (Some(orders), Some(order), Ok(signal)) = (&mut self.orders, order, &signal) {
+        if let Some(orders) = &mut self.orders
+            && let Some(order) = order
+            && let Ok(signal) = &signal
+        {
             orders.see(order.as_bytes(), signal, line);
         }
         Ok(Some(Row { number: self.number, line, signal }))
@@ -226,6 +232,7 @@ impl RecordRows {
     fn signal(&mut self, record: Value) -> Result<Signal, RowError> {
         let settings = &self.settings;
         let text = |field: &str| text(settings, &record, field);
+
         let id = match (&settings.id, &mut self.ids) {
             (Some(field), _) => names::signal_id(text(field)?),
             (None, Some(ids)) => ids.next(std::iter::once(record.to_string().as_bytes())),
@@ -240,10 +247,12 @@ impl RecordRows {
         if settings.activities_only {
             return Ok(signal);
         }
+
         signal.wire.identifiers = identifiers(settings, &record)?;
         if let Some(time) = time(settings, &record)? {
             signal = signal.time(time);
         }
+
         let attributes = attributes(settings, &record)?;
         if !attributes.is_empty() {
             signal.wire.attributes = Value::Object(attributes).to_string().into();
@@ -340,8 +349,8 @@ fn convert(
 fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Value>, RowError> {
     let mut attributes = Map::new();
     for (field, form) in settings.attributes.iter().map(|name| typed(name)) {
-        if let (Some(value), Some(name)) =
-            (convert(settings, record, field, form)?, path::keys(record, field).pop())
+        if let Some(value) = convert(settings, record, field, form)?
+            && let Some(name) = path::keys(record, field).pop()
             && attributes.insert(name, value).is_some()
         {
             return Err(RowError::new(
@@ -364,6 +373,7 @@ fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>
             chosen.push((field, path::keys(&record, field), value));
         }
     }
+
     let mut data = Map::new();
     if settings.data.is_none() {
         let attributes = settings.attributes.iter().map(|name| typed(name).0);
@@ -376,6 +386,7 @@ fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>
             data.retain(|_, value| !value.is_null());
         }
     }
+
     for (field, keys, value) in chosen {
         if !path::insert(&mut data, &keys, value) {
             return Err(RowError::new(

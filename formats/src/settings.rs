@@ -113,6 +113,7 @@ impl ReadSettings {
         };
         let MoreKeys { sheet, stage_columns, missing, consent, detect_numbers, text_columns } =
             toml::from_str(text).map_err(wrong)?;
+
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
         table.retain(|key, _| {
@@ -129,6 +130,7 @@ impl ReadSettings {
         // Parse the original text if no keys were removed, because errors from a `toml::Table` have
         // no line numbers.
         let file = if table.len() == keys { toml::from_str(text) } else { table.try_into() };
+
         let settings = ReadSettings {
             sheet,
             stage_columns,
@@ -182,6 +184,7 @@ impl ReadSettings {
                 let text = "--detect-numbers cannot read a pipe twice; name the columns, as in --data amount:number";
                 return Err(OpenError::Mapping(text.to_owned()));
             }
+
             // Clones of these settings share the cache but may map different columns, so the key
             // includes the fingerprint.
             let file = format!("{:?}|{}", self.path, self.fingerprint());
@@ -198,6 +201,7 @@ impl ReadSettings {
             };
             rows.use_numbers(&found);
         }
+
         Ok(reader)
     }
 
@@ -213,6 +217,7 @@ impl ReadSettings {
             .detect(name, &mut opened)
             .ok_or_else(|| OpenError::Mapping(UNKNOWN_FORMAT.to_owned()))?;
         let sheets = std::mem::take(&mut opened.contents.sheets);
+
         let again = || open(&options);
         let again: Option<&dyn Fn() -> io::Result<Opened>> =
             if can_reopen { Some(&again) } else { None };
@@ -220,6 +225,7 @@ impl ReadSettings {
         if first.is_ok() || self.sheet.is_some() || !can_reopen {
             return first;
         }
+
         // The first sheet is often a cover or a summary.
         for sheet in sheets.iter().take(SHEETS_TRIED).skip(1) {
             options.sheet = Some(sheet.clone());

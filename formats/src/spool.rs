@@ -138,11 +138,13 @@ impl Spool {
                 customer = self.customer(signal);
             }
         }
+
         let place = RowPlace { customer, time: self.time, order };
         let begin = self.text.len();
         write(file, row, &mut self.text);
         self.places.push((place, (begin, self.text.len())));
         self.count += 1;
+
         if self.text.len() + self.places.len() * size_of::<(RowPlace, Range)>() > self.memory {
             self.put_aside().map_err(of_temporary_files)?;
         }
@@ -337,8 +339,8 @@ impl Spooled {
 }
 
 fn customer_of(signal: &Signal) -> u64 {
-    let key = signal.wire.identifiers.first();
-    let key = key.and_then(|key| Identifier::new(&key.name, &key.value).ok());
+    let key =
+        signal.wire.identifiers.first().and_then(|key| Identifier::new(&key.name, &key.value).ok());
     key.map_or(0, |key| customer_hash("", &key))
 }
 
@@ -432,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_go_by_their_times_and_equal_ones_as_the_file_runs() {
+    fn rows_are_sorted_by_time_and_ties_follow_the_files_direction() {
         let numbers = |times: &[Option<i64>], by_time: bool| -> Vec<u64> {
             let rows: Vec<Row> =
                 (1..).zip(times).map(|(number, time)| row(number, "a", *time)).collect();
@@ -451,7 +453,7 @@ mod tests {
     }
 
     #[test]
-    fn customers_follow_one_another_each_with_the_clock_of_all() {
+    fn rows_grouped_by_customer_keep_the_clock_of_the_whole_file() {
         let rows = [("a", 5), ("b", 9), ("a", 3), ("b", 1), ("a", 4)];
         let rows: Vec<Row> = (1..)
             .zip(rows)
@@ -474,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_row_keeps_its_place_and_its_words() {
+    fn an_invalid_row_keeps_its_position_and_error_message() {
         let mut spool = Spool::new(true);
         let error = RowError::new("time", "\"x\" is no time");
         spool.push(0, &row(1, "a", Some(2))).expect("it is taken");

@@ -25,15 +25,18 @@ pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>,
 fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
     const KEY: &str = "stage-column";
     let stage = |column, activity: &str| Stage { column, activity: activity.trim().to_owned() };
+
     let missing = match find(names, KEY, text) {
         Ok(column) => return Ok(vec![stage(column, text)]),
         Err(missing) => missing,
     };
+
     if let Some((activity, name)) =
         text.split_once('=').filter(|(activity, _)| !activity.trim().is_empty())
     {
         return Ok(vec![stage(find(names, KEY, name)?, activity)]);
     }
+
     let Some((before, after)) = text.split_once('*') else {
         return Err(missing);
     };

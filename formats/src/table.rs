@@ -117,6 +117,7 @@ impl Preamble {
                 }
                 matches!(byte, b'\r' | b'\n') && !is_quoted
             });
+
             let taken = end.map_or(bytes.len(), |at| at + 1);
             self.bytes.extend_from_slice(&bytes[..taken]);
             self.text.consume(taken);
@@ -131,6 +132,7 @@ impl Preamble {
                 return Ok(());
             }
         }
+
         if self.rows.is_empty() {
             Err(io::Error::other("its first row is longer than 2 MiB; check for an unclosed quote"))
         } else {
@@ -179,8 +181,8 @@ impl<R: Read> Rows<R> {
 
 /// Reads a line such as `sep=;`, which tells spreadsheets the separator.
 fn named_separator(row: &[u8]) -> Option<u8> {
-    let row = row.strip_suffix(b"\n").unwrap_or(row);
-    let row = row.strip_suffix(b"\r").unwrap_or(row);
+    let line = row.strip_suffix(b"\n").unwrap_or(row);
+    let row = line.strip_suffix(b"\r").unwrap_or(line);
     let row = row.strip_prefix(b"\"").unwrap_or(row);
     match row {
         [s, e, p, b'=', separator, rest @ ..]

@@ -32,6 +32,7 @@ fn read_all(bytes: impl Into<Vec<u8>>, format: Format, mapping: &Mapping) -> Vec
         Ok(reader) => reader,
         Err(e) => return vec![format!("cannot open: {e}")],
     };
+
     let mut lines = Vec::new();
     loop {
         let row = match reader.next_row() {
@@ -42,6 +43,7 @@ fn read_all(bytes: impl Into<Vec<u8>>, format: Format, mapping: &Mapping) -> Vec
                 return lines;
             }
         };
+
         let at = format!("{}/{}", row.number, row.line);
         lines.push(match row.signal {
             Err(e) => format!("{at} error: {e}"),
@@ -117,7 +119,7 @@ fn quotes_newlines_and_unicode_stay_as_they_are() {
 }
 
 #[test]
-fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
+fn an_unclosed_quote_is_reported_instead_of_swallowing_rows() {
     let read = |rows: &str| {
         let csv = format!("id,time,app,act,note\ne1,2026-01-01T00:00:00Z,1,A,\n{rows}");
         let found = read_all(csv, Format::Csv, &mapping(CSV));
@@ -125,6 +127,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
         found[1..].join("\n")
     };
     let row = |id: &str, note: &str| format!("{id},2026-01-01T00:00:00Z,1,A,{note}\n");
+
     // The quote stays open until the end of the file.
     let text = read(&[row("e2", "\"8 inch"), row("e3", ""), row("e4", "x")].concat());
     assert!(
@@ -133,6 +136,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
         ),
         "{text}"
     );
+
     // The quote is closed by another value's opening quote, or by an inch mark.
     for next in ["\"with candles\"", "5\" wide"] {
         let text = read(&[row("e2", "\"8 inch"), row("e3", ""), row("e4", next)].concat());
@@ -143,6 +147,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
             "{text}"
         );
     }
+
     // The quote is closed at the end of a later value, so only the column count reveals it.
     let text = read("e2,2026-01-01T00:00:00Z,1,\"A,\ne3,2026-01-01T00:00:00Z,1,A,9\"\n");
     assert_eq!(
@@ -150,6 +155,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
         "2/3 error: the row has 4 columns, expected 5 as in the header; a quoted value spans several lines, so check \
          for a stray quote"
     );
+
     // Valid quoting and harmless stray quotes are accepted.
     let good = [
         row("e2", "\"8\"\" inch\n\"\"wide\"\"\" "),
@@ -201,7 +207,7 @@ fn local_times_are_read_in_the_zone_of_the_mapping() {
 }
 
 #[test]
-fn empty_files() {
+fn an_empty_file_has_no_rows_but_csv_needs_a_header() {
     let mapping = mapping(CSV);
     let cases: [(&str, &[&str]); 3] = [
         ("", &["cannot open: the file is empty, expected a header line with the column names"]),
@@ -220,7 +226,7 @@ fn empty_files() {
 }
 
 #[test]
-fn a_truncated_gzip_file_ends_with_an_error_and_not_in_silence() {
+fn a_truncated_gzip_file_ends_with_an_error() {
     let mut bytes = gz(TWO.repeat(50).as_bytes());
     bytes.truncate(bytes.len() - 12);
     let found = read_all(bytes, Format::Csv, &mapping(CSV));
@@ -228,7 +234,7 @@ fn a_truncated_gzip_file_ends_with_an_error_and_not_in_silence() {
 }
 
 #[test]
-fn columns_that_are_not_there_are_named_with_those_that_are() {
+fn the_error_for_a_missing_column_lists_the_existing_ones() {
     let cases = [
         (
             "type = \"act\"\ncustomer = [\"app=application\"]",
@@ -249,7 +255,7 @@ fn columns_that_are_not_there_are_named_with_those_that_are() {
 }
 
 #[test]
-fn a_row_without_an_id_column_has_one_wherever_it_is() {
+fn a_timestamped_row_gets_the_same_derived_id_in_any_file() {
     let ids = |text: &str, times: &str| -> Vec<String> {
         let mapping = mapping(&format!("type = \"act\"\ncustomer = [\"app=app\"]\n{times}"));
         let rows = read_all(text, Format::Csv, &mapping);
@@ -259,10 +265,12 @@ fn a_row_without_an_id_column_has_one_wherever_it_is() {
     let row = "2026-03-05T09:00:00Z,1,A\n";
     let new = "2026-03-06T09:00:00Z,1,A\n";
     let time = "time = \"time\"";
+
     let old = ids(&format!("time,app,act\n{row}{row}"), time);
     assert_ne!(old[0], old[1], "two equal rows are two");
     let export = format!("\u{feff}time;app;act\r\n{new}{row}{row}").replace(',', ";");
     assert_eq!(ids(&export, time)[1..], old);
+
     let skipped = {
         let mapping = mapping(&format!("type = \"act\"\ncustomer = [\"app=app\"]\n{time}"));
         let text = format!("time,app,act\n{row}{row}");
@@ -272,6 +280,7 @@ fn a_row_without_an_id_column_has_one_wherever_it_is() {
         row.signal.expect("it is good").signal_id().to_owned()
     };
     assert!(old[1].ends_with(&skipped), "{old:?} {skipped}");
+
     // Without a time column, the same row gets a different ID in a different file.
     let list = "app,act\n1,A\n";
     assert_eq!(ids(list, ""), ids(list, ""));
@@ -324,6 +333,7 @@ fn cloudevents_are_read_line_by_line() {
         "9/10 error: the line is not json",
         "10/11 web/8 t subject=ada - ",
     ];
+
     for text in [lines.join("\n"), lines.join("\r\n"), format!("\u{feff}{}\n", lines.join("\n"))] {
         let found = read_all(text, Format::Cloudevents, &Mapping::default());
         assert_eq!(found.len(), expected.len(), "{found:#?}");
@@ -362,7 +372,7 @@ fn a_cloudevent_names_its_customer_by_a_path() {
 }
 
 #[test]
-fn a_flag_of_csv_is_refused_for_cloudevents() {
+fn a_csv_only_flag_is_refused_for_cloudevents() {
     let event = r#"{"specversion": "1.0", "x": "a"}"#;
     let found = read_all(event, Format::Cloudevents, &mapping("type = \"x\""));
     assert_eq!(found, ["cannot open: --type applies only to csv; a CloudEvent has its own"]);
@@ -385,7 +395,7 @@ fn mappings_that_contradict_themselves_are_refused() {
 }
 
 #[test]
-fn the_format_follows_the_name_unless_given() {
+fn the_format_is_detected_from_the_file_name_unless_given() {
     let none = Mapping::default();
     let cases = [
         ("a.csv", Some(Format::Csv)),
@@ -405,7 +415,7 @@ fn the_format_follows_the_name_unless_given() {
 }
 
 #[test]
-fn rows_are_passed_over_without_being_looked_at() {
+fn skipped_rows_are_not_validated() {
     let csv = "id,time,app,act\ne1,bad,1,A\ne2,2026-01-01T00:00:00Z,1,A\n";
     let mut reader = Reader::from_bytes(csv.into(), Format::Csv, &mapping(CSV)).expect("it opens");
     assert_eq!(reader.skip_rows(1), Ok(1));
@@ -416,7 +426,7 @@ fn rows_are_passed_over_without_being_looked_at() {
 }
 
 #[test]
-fn a_local_time_that_clocks_skip_is_the_next_one_there_is() {
+fn a_local_time_in_a_daylight_saving_gap_moves_forward() {
     let csv = |time: &str| format!("id,time,app,act\ne1,{time},1,A\n");
     let zoned = mapping(&format!("{CSV}time_zone = \"America/New_York\""));
     // Clocks go from 02:00 to 03:00 on 2027-03-14, and back from 02:00 to 01:00 on 2027-11-07.
@@ -433,7 +443,7 @@ fn a_local_time_that_clocks_skip_is_the_next_one_there_is() {
 }
 
 #[test]
-fn the_source_of_a_cloudevent_is_a_name_or_becomes_one() {
+fn a_cloudevents_source_is_converted_to_a_valid_source_name() {
     let event = |source: &str| {
         format!(
             r#"{{"specversion":"1.0","id":"1","source":"{source}","type":"t","subject":"a"}}{}"#,
@@ -499,7 +509,8 @@ fn the_time_of_day_may_have_a_column_of_its_own() {
 fn reports_read_types_as_free_text_and_need_no_ids() {
     let mut mapping = mapping("type = \"act\"\ncustomer = [\"app=app\"]\ntime = \"time\"\n");
     let before = mapping.fingerprint();
-    (mapping.keep_types, mapping.without_ids) = (true, true);
+    mapping.keep_types = true;
+    mapping.without_ids = true;
     assert_eq!(mapping.fingerprint(), before);
     let csv = "time,app,act\n\
                2026-01-01T00:00:00Z,1,T02 Check\u{a0}confirmation of receipt\n\

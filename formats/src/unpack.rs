@@ -158,6 +158,7 @@ impl Unpacker {
             if let Some((_, why)) = UNSUPPORTED.iter().find(|(magic, _)| start.starts_with(magic)) {
                 return Err(invalid(*why));
             }
+
             let is_gzip = start.starts_with(GZIP);
             let is_xz = start.starts_with(XZ);
             let is_zip = ZIP.iter().any(|magic| start.starts_with(magic));
@@ -188,6 +189,7 @@ impl Unpacker {
                 return Ok(stream);
             }
         }
+
         Err(invalid(format!("it has more than {LAYERS} layers of compression; extract it first")))
     }
 }

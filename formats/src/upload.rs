@@ -51,6 +51,7 @@ impl LogUpload {
             Source::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
             &limit,
         );
+
         let mapping = preview.mapping.insert(mapping);
         let mut layout = self.layout(mapping);
         if propose && mapping.sheet.is_empty() {
@@ -64,10 +65,12 @@ impl LogUpload {
                 let other = EventLogMapping { sheet: sheet.clone(), ..mapping.clone() };
                 let found = self.layout(&other);
                 if has_dates(&found) {
-                    (*mapping, layout) = (other, found);
+                    *mapping = other;
+                    layout = found;
                 }
             }
         }
+
         let layout = layout?;
         layout.name().clone_into(&mut preview.format);
         let stages = propose::stages(&layout);
@@ -80,6 +83,7 @@ impl LogUpload {
                 is_number: false,
             });
         }
+
         if propose {
             propose::mapping(&layout, &stages, mapping);
         }
@@ -88,15 +92,18 @@ impl LogUpload {
         let open = |settings: &ReadSettings| settings.open_bytes(&self.name, self.bytes.clone());
         let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
         settings.type_names.assign_all(activities);
+
         let consent = SignalConsent::new(&mapping.consent)?;
         let surveyed = consent.survey_file(&settings, &self.name, &open);
         preview.consent_columns = consent.columns();
         surveyed.map_err(|error| error.to_string())?;
         consent.check_answers()?;
+
         settings.detect_numbers = true;
         settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
         let reader = open(&settings).map_err(|error| error.to_string())?;
+
         if let Rows::Csv(rows) = &reader.rows {
             for column in &mut preview.columns {
                 column.is_number = rows.is_number(&column.name);
@@ -150,6 +157,7 @@ fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, 
             return Err(format!("choose the column that {what}"));
         }
     }
+
     sojourn_journey::data::signal::Identifier::new(&mapping.identifier, "x")?;
     file.customer = vec![format!("{}={}", mapping.identifier, mapping.customer)];
     if needs_columns {
@@ -161,6 +169,7 @@ fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, 
         file.id = given(&mapping.id);
     }
     file.object_type = given(&mapping.object_type);
+
     let mut settings = base_settings(mapping, file)?;
     settings.stage_columns.clone_from(&mapping.stage_columns);
     Ok(settings)

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn text_counts_only_without_a_code() {
+    fn legacy_message_text_is_matched_only_when_there_is_no_code() {
         let mut problem =
             v1::Problem { message: "there is no template `a`".to_owned(), ..Default::default() };
         assert!(is_missing_template(&problem));

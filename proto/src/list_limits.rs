@@ -80,6 +80,7 @@ fn count(
             skip_field(wire_type, number, rest, DecodeContext::default())?;
             continue;
         };
+
         let mut items = usize::from(field.is_list);
         if wire_type == WireType::LengthDelimited {
             let length = usize::try_from(decode_varint(rest)?).map_err(|_| Stop::Malformed)?;
@@ -104,6 +105,7 @@ fn count(
         } else {
             skip_field(wire_type, number, rest, DecodeContext::default())?;
         }
+
         *total += items;
         signals += usize::from(field.is_batch);
         let description = if signals > BATCH_SIGNALS {

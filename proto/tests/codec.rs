@@ -5,7 +5,7 @@ use sojourn_proto::codec::{name, refuse};
 use sojourn_proto::v1;
 
 #[test]
-fn the_field_of_broken_bytes_is_named() {
+fn a_decoding_error_names_the_malformed_field() {
     // SendRequest { signal: Signal { identifiers: [Identifier { value: 0xff }] } }, by hand
     let bytes = [0x12, 0x05, 0x2a, 0x03, 0x12, 0x01, 0xff];
     let error = v1::SendRequest::decode(&bytes[..]).unwrap_err();
@@ -15,7 +15,7 @@ fn the_field_of_broken_bytes_is_named() {
 }
 
 #[test]
-fn bytes_that_are_no_message_are_refused_too() {
+fn bytes_that_are_not_a_message_are_refused() {
     let error = v1::SendRequest::decode(&[0xff, 0xff][..]).unwrap_err();
     let status = refuse(&error);
     assert_eq!(status.code(), tonic::Code::InvalidArgument);

@@ -162,10 +162,12 @@ impl Client {
         if signal.wire.history() != v1::History::Unspecified {
             self.require_history().await?;
         }
+
         let (reply, answer) = oneshot::channel();
         // A signal larger than the whole budget waits until the queue is empty.
         let bytes = signal.wire.encoded_len().clamp(1, QUEUE_BYTES);
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+
         let handing_over = async {
             let room = self.room.clone().acquire_many_owned(bytes).await;
             let submit = Submit {
@@ -179,6 +181,7 @@ impl Client {
             };
             self.sender.send(submit).await
         };
+
         match tokio::time::timeout_at(deadline.into(), handing_over).await {
             Ok(Ok(())) => Ok(Pending(answer)),
             Ok(Err(_)) => Err(gone()),
@@ -306,13 +309,14 @@ impl Client {
         policy: RetryPolicy,
     ) -> Result<Bytes, Error> {
         let until = Instant::now() + self.deadline;
-        let twice = policy != RetryPolicy::Once;
+        let is_repeatable = policy != RetryPolicy::Once;
         let mut attempts = 0;
         let mut unknown = false;
         let mut avoid: Vec<Address> = Vec::new();
         let mut owner = None;
         // An error response is more informative than a later failure to reach another node.
         let mut answer: Option<Error> = None;
+
         loop {
             let node = owner.take().unwrap_or_else(|| self.nodes.pick(place, &avoid));
             let left = until.saturating_duration_since(Instant::now());
@@ -320,6 +324,7 @@ impl Client {
             let halved =
                 policy == RetryPolicy::Quick && self.nodes.has_others(std::slice::from_ref(&node));
             let within = if halved { left / 2 } else { left };
+
             let mut once = tonic::Request::new(request.clone());
             once.set_timeout(within);
             let channel = self.nodes.channel(&node);
@@ -329,6 +334,7 @@ impl Client {
                 answered = tokio::time::timeout(within, rpc::call_encoded(path, channel, once)) => answered.ok(),
                 () = lost => None,
             };
+
             let error = match answered {
                 Some(Ok(answer)) => {
                     self.nodes.worked(&node);
@@ -346,6 +352,7 @@ impl Client {
                     Error::new(Code::Deadline, text).unknown()
                 }
             };
+
             unknown |= error.is_unknown();
             let error = if unknown { error.unknown() } else { error };
             match error.code() {
@@ -357,6 +364,7 @@ impl Client {
                 Code::Deadline => {}
                 _ => self.nodes.worked(&node),
             }
+
             // Retry an overloaded node. After other errors, try every node once before repeating
             // one.
             if error.code() != Code::Overloaded {
@@ -365,19 +373,22 @@ impl Client {
                     avoid.drain(..avoid.len() - 1);
                 }
             }
+
             let pause = sender::signal_queue::pause(attempts, error.retry_after());
-            let may_pass = error.is_retryable() || self.nodes.transport().may_recover(&error);
-            let again = may_pass && (twice || !unknown);
+            let is_transient = error.is_retryable() || self.nodes.transport().may_recover(&error);
+            let may_retry = is_transient && (is_repeatable || !unknown);
             if !error.cause().is_empty() {
                 answer = Some(error.clone());
             }
+
             // A retry with too little time left would time out, and the caller would get an unknown
             // outcome instead of the definite refusal that we already have.
             let needed =
                 answer.as_ref().map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));
-            if !again || Instant::now() + pause + needed >= until {
+            if !may_retry || Instant::now() + pause + needed >= until {
                 return Err(self.nodes.transport().explain(final_error(error, answer)));
             }
+
             tokio::time::sleep(pause).await;
             attempts += 1;
         }

@@ -285,6 +285,7 @@ impl Client {
             options: Some(read.wire()),
             ..Default::default()
         };
+
         let client = self.clone();
         let place = self.place_of(&execution);
         stream::unfold(Some(request), move |request| {
@@ -340,6 +341,7 @@ impl Client {
             execution: execution.to_owned(),
             customer: customer.map(Identifier::wire),
         };
+
         // The call has no deadline, because a watch lasts until its reader drops it.
         let place = match customer {
             Some(customer) => self.place(customer),
@@ -347,6 +349,7 @@ impl Client {
         };
         let (node, channel) = self.ask(place);
         let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
+
         let begun = tokio::time::timeout(
             self.deadline,
             ExecutionsClient::new(channel)
@@ -361,6 +364,7 @@ impl Client {
                 return Err(Error::new(crate::Code::Deadline, "the watch did not start in time"));
             }
         };
+
         // Merge the server's messages with the liveness check. A `None` from either ends the
         // stream.
         let end = || stream::once(std::future::ready(None));
@@ -370,6 +374,7 @@ impl Client {
             .map(|()| Some(Err(tonic::Status::unavailable("the server has stopped responding"))));
         let all = stream::select(sent, lost.chain(end()))
             .take_while(|next| std::future::ready(next.is_some()));
+
         Ok(all.filter_map(|answer| {
             let Some(answer) = answer else {
                 return std::future::ready(None);

@@ -27,7 +27,7 @@ fn table(rows: &[(&str, u32)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rows_that_run_backwards_are_sent_by_time_unless_the_order_is_given() {
+async fn rows_in_reverse_order_are_sorted_by_time_unless_an_order_is_given() {
     let folder = Folder::new();
     let newest_first = table(&[("d", 9), ("c", 8), ("b", 8), ("a", 1)]);
     let file = folder.file("a.csv", &newest_first);
@@ -48,7 +48,7 @@ async fn rows_that_run_backwards_are_sent_by_time_unless_the_order_is_given() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_go_by_their_first_rows_and_rows_between_one_another() {
+async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
     let folder = Folder::new();
     let april = folder.file("april.csv", table(&[("c", 30), ("d", 31)]));
     let march = folder.file("march.csv", table(&[("a", 10), ("b", 11)]));
@@ -173,7 +173,7 @@ async fn a_simulation_reports_incidents_and_columns_become_numbers() {
 }
 
 #[tokio::test]
-async fn an_id_that_comes_again_with_other_content_is_reported() {
+async fn a_repeated_id_with_different_content_is_reported() {
     let folder = Folder::new();
     // The `id` column holds the order number, which is not unique for each line item.
     let lines = "id,time,card,item\n\

@@ -50,10 +50,8 @@ fn compare(place: &str, expected: &Value, found: &Value) {
             }
         }
         (Value::Number(expected), Value::Number(found)) if expected.is_f64() => {
-            let expected = expected.as_f64();
-            let found = found.as_f64();
-            let expected = expected.expect("a number");
-            let found = found.expect("a number");
+            let expected = expected.as_f64().expect("a number");
+            let found = found.as_f64().expect("a number");
             let near = (expected - found).abs() <= (expected.abs() * 1e-9).max(2e-6);
             assert!(near, "{place}: expected {expected}, found {found}");
         }
@@ -68,8 +66,7 @@ async fn check(name: &str, log: &str) {
     };
     let (config, expected) = expected(&folder, name);
     let config = config.display().to_string();
-    let log = folder.join(log);
-    let log = log.display().to_string();
+    let log = folder.join(log).display().to_string();
     let (exit, data, talk) = run(&["path", "report", &log, "--config", &config]).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     let found = json(&data);
@@ -109,7 +106,7 @@ const COLUMNS: [&str; 8] =
     ["--customer", "c=order", "--type", "step", "--time", "day", "--time-of-day", "clock"];
 
 #[tokio::test]
-async fn a_log_is_read_as_people_save_it_and_says_what_does_not_count() {
+async fn a_spreadsheet_export_is_analysed_and_its_skipped_events_are_reported() {
     let folder = Folder::new();
     let log = folder.file("orders.csv", SAVED).display().to_string();
     let config = r#"{"columns": {"case": "order", "activity": "step", "timestamp": ["day", "clock"]}, "goals": "paied"}"#;
@@ -142,7 +139,7 @@ async fn a_log_is_read_as_people_save_it_and_says_what_does_not_count() {
 }
 
 #[tokio::test]
-async fn a_report_without_what_it_needs_names_it() {
+async fn a_missing_or_unknown_report_setting_is_named_in_a_usage_error() {
     let folder = Folder::new();
     let log = "case:concept:name,concept:name,time:timestamp\n1,a,2026-03-05T09:00:00Z\n";
     let log = folder.file("log.csv", log).display().to_string();
@@ -156,7 +153,7 @@ async fn a_report_without_what_it_needs_names_it() {
 }
 
 #[tokio::test]
-async fn conversions_are_shared_between_channels() {
+async fn attribution_divides_conversions_between_channels() {
     let folder = Folder::new();
     let table = "path,total_conversions\nmail > ads,10\nads,10\nmail >> ads,1\n";
     let table = folder.file("paths.csv", table).display().to_string();
@@ -169,7 +166,7 @@ async fn conversions_are_shared_between_channels() {
 }
 
 #[tokio::test]
-async fn the_value_of_conversions_is_shared_too() {
+async fn attribution_divides_conversion_value_between_channels() {
     let folder = Folder::new();
     let table = "path,total_conversions,total_conversion_value\nmail > ads,2,100\nads,1,12.5\n";
     let table = folder.file("paths.csv", table).display().to_string();
@@ -189,7 +186,7 @@ const VISITS: &str = "case,what,when\n\
                       4,open shop,2026-03-01T10:00:00Z\n";
 
 #[tokio::test]
-async fn a_draft_of_a_journey_moves_the_same_customers_the_same_ways() {
+async fn a_journey_drafted_from_a_log_reproduces_its_customers_paths() {
     let folder = Folder::new();
     let log = folder.file("visits.csv", VISITS).display().to_string();
     let config = folder.file("goals.json", r#"{"goals": "pay"}"#).display().to_string();
@@ -216,7 +213,7 @@ async fn a_draft_of_a_journey_moves_the_same_customers_the_same_ways() {
 }
 
 #[tokio::test]
-async fn a_log_is_written_for_other_programs_and_says_the_same_there() {
+async fn an_exported_log_gives_the_same_report_as_the_original() {
     let folder = Folder::new();
     let log = folder.file("orders.csv", SAVED).display().to_string();
     let words = [&["path", "report", &log][..], &COLUMNS[..]].concat();
@@ -240,7 +237,7 @@ async fn a_log_is_written_for_other_programs_and_says_the_same_there() {
 }
 
 #[tokio::test]
-async fn a_draft_waits_in_every_unit_that_journeys_have() {
+async fn a_drafted_journey_accepts_a_wait_in_every_duration_unit() {
     let folder = Folder::new();
     for (seconds, wait) in [(5, "6s"), (600, "11m"), (7_200, "3h"), (200_000, "3d")] {
         let time = |after: i64| jiff::Timestamp::from_second(1_770_000_000 + after).unwrap();
@@ -278,7 +275,7 @@ fn called() -> String {
 }
 
 #[tokio::test]
-async fn two_groups_differ_in_what_they_do_and_how_long_they_take() {
+async fn comparing_two_groups_reports_differences_in_activities_and_duration() {
     let folder = Folder::new();
     let log = folder.file("log.csv", called()).display().to_string();
     let compare = ["path", "compare", &log, "--group"];
@@ -298,7 +295,7 @@ async fn two_groups_differ_in_what_they_do_and_how_long_they_take() {
 }
 
 #[tokio::test]
-async fn customers_who_leave_the_ways_of_a_journey_are_counted() {
+async fn customers_who_deviate_from_a_journey_are_counted() {
     let folder = Folder::new();
     let log = folder.file("log.csv", called()).display().to_string();
     let text = "

@@ -208,6 +208,7 @@ impl Error {
     #[doc(hidden)]
     pub fn of_status(status: &tonic::Status) -> Error {
         let mut error = Error::new(Code::from_grpc(status.code()), message(status));
+
         if let Some(bad) = status.get_details_bad_request() {
             error.violations = bad
                 .field_violations
@@ -223,6 +224,7 @@ impl Error {
         error.retry_after = status.get_details_retry_info().and_then(|r| r.retry_delay);
         error.unknown = leaves_unknown(status.code());
         error.unauthenticated = status.code() == tonic::Code::Unauthenticated;
+
         if error.code == Code::Unreachable && is_connect_error(status) {
             error = Error::no_answer(&root_cause(status));
         } else if std::error::Error::source(status).is_some()
@@ -360,7 +362,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_item_error_keeps_its_violations_and_its_pause() {
+    fn an_item_error_keeps_its_violations_and_retry_delay() {
         let error = Error::of_item(&v1::ItemError {
             code: tonic::Code::InvalidArgument as i32,
             message: "signal.id is empty".into(),
@@ -377,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_broke_is_no_answer_of_the_server() {
+    fn a_broken_connection_is_retryable_with_an_unknown_outcome() {
         let broken = std::io::Error::new(std::io::ErrorKind::ConnectionReset, "Reset by peer");
         let ours = tonic::Status::from_error(Box::new(broken));
         assert_eq!(ours.code(), tonic::Code::Unknown, "as tonic says it");
@@ -405,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_failed_connection_gets_the_address_whatever_the_wording() {
+    fn the_servers_address_is_added_only_to_connection_errors() {
         let error = Error::no_answer("connection refused").at_server("http://a:1");
         assert_eq!(error.message(), "no server answers at http://a:1: connection refused");
         assert!(error.is_retryable() && !error.is_unknown());

@@ -105,6 +105,7 @@ impl SuppressionFile {
             let row = row?;
             separator.map_or(Ok(()), |separator| check_quotes(&row, separator)).map(|()| row)
         });
+
         let first: Vec<Row> = rows.by_ref().take(PREAMBLE).collect::<Result<_, _>>()?;
         let width = first.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         if width > COLUMNS {
@@ -113,6 +114,7 @@ impl SuppressionFile {
         let Layout { mut headings, start, addresses } = Layout::find(&first, &options.column)
             // Append the notes, which mention any other sheets that might hold the addresses.
             .map_err(|why| input.advice(&[vec![why], opened.notes.all()].concat().join("; ")))?;
+
         let mut notes = Vec::new();
         let has_header = !headings.is_empty();
         if !has_header {
@@ -121,6 +123,7 @@ impl SuppressionFile {
                 format!("the text before line {} was treated as a heading", first[start].line)
             }));
         }
+
         let topic = topic_column(&headings, &addresses, &mut notes);
         let mut consent = ConsentReader::new(
             FileKind::Suppressions,
@@ -128,6 +131,7 @@ impl SuppressionFile {
             &Vec::from_iter(addresses.iter().copied().chain(topic)),
             &options.consent,
         );
+
         let mut has_phones = addresses.len() > 1;
         let mut too_wide = None;
         let reason_column = headings.iter().position(|heading| squash(heading).ends_with("reason"));
@@ -147,6 +151,7 @@ impl SuppressionFile {
                 too_wide.get_or_insert(line);
             }
         }
+
         consent.finish();
         if let Some(line) = too_wide.filter(|_| consent.can_permit()) {
             return Err(format!(
@@ -162,6 +167,7 @@ impl SuppressionFile {
         if has_emails {
             consent.confirm_skipping(has_reasons);
         }
+
         notes.extend(opened.notes.all().iter().map(|note| input.advice(note)));
         let find = |names: &[&str]| {
             headings.iter().position(|heading| names.contains(&squash(heading).as_str()))
@@ -254,10 +260,12 @@ impl SuppressionFile {
         let has_email = addresses.iter().any(|(_, channel)| *channel == Channel::Email);
         let at = self.time.and_then(|n| Time::parse(cell(n)).ok()).map_or(0, |time| time.0);
         let note = self.note.or(self.reason.filter(|_| verdict.is_silent())).map_or("", cell);
+
         let mut is_listed = false;
         for (address, channel) in addresses {
             for reason in self.reasons(&verdict, channel, has_email) {
                 is_listed = true;
+
                 let mut topic = self
                     .topic
                     .filter(|_| reason == SuppressionReason::Unsubscribed)
@@ -276,6 +284,7 @@ impl SuppressionFile {
                     topic,
                     ..Suppression::default()
                 };
+
                 if is_rounded(&address) {
                     let why = format!(
                         "{address:?} is a phone number that a spreadsheet has rounded; export the file again with the column formatted as text"
@@ -286,6 +295,7 @@ impl SuppressionFile {
                 }
             }
         }
+
         self.subscribed += u64::from(!is_listed);
     }
 

@@ -31,6 +31,7 @@ impl Layout {
             _ => is_wanted(cell),
         };
         let has_address = |row: &Row| row.cells.iter().any(|cell| is_address(cell));
+
         let data = first.iter().position(has_address);
         let before = &first[..data.unwrap_or(first.len())];
         // Several rows may contain an address heading, because a title can say "Emails" too. The
@@ -40,6 +41,7 @@ impl Layout {
             .enumerate()
             .filter(|(_, row)| row.cells.iter().any(|cell| is_heading(cell)))
             .max_by_key(|(_, row)| row.filled());
+
         if let Some((row, Row { cells: headings, .. })) = header {
             let table = Table { headings, rows: &first[row + 1..] };
             let addresses = match column {
@@ -55,9 +57,11 @@ impl Layout {
                 return Ok(Layout { headings: headings.clone(), start: row + 1, addresses });
             }
         }
+
         if !column.is_empty() {
             return Err(format!("the file has no column {column:?} with addresses in it"));
         }
+
         let missing = format!(
             "no email address or phone number was found in the first {PREAMBLE} rows; if there is a column of them, name it with --column"
         );
@@ -68,6 +72,7 @@ impl Layout {
         if addresses.is_empty() {
             return Err(missing);
         }
+
         let headings = if headings.len() > 1 { headings } else { Vec::new() };
         Ok(Layout { headings, start, addresses })
     }
@@ -120,12 +125,14 @@ impl Table<'_> {
                 self.headed(test).into_iter().filter(|n| filled.is_empty() || filled.contains(n)),
             )
         };
+
         let mut phones = self.headed(&|heading| address_channel(heading) == Some(Channel::Phone));
         // A column called "SMS" may hold yes and no instead.
         phones.retain(|n| {
             self.may_hold_addresses(*n)
                 || !["sms", "whatsapp"].contains(&squash(&self.headings[*n]).as_str())
         });
+
         let mut unnamed = self.holding(&is_email);
         // Next to a column of phone numbers, an address under another heading may be a colleague's.
         unnamed.retain(|n| {
@@ -133,6 +140,7 @@ impl Table<'_> {
                 || phones.contains(n)
                 || !self.headings.get(*n).is_some_and(|h| is_staff(h))
         });
+
         let candidates = [
             with_addresses(&is_email_heading),
             with_addresses(&|heading| address_channel(heading) == Some(Channel::Email)),
@@ -146,6 +154,7 @@ impl Table<'_> {
         let main = self.single(
             candidates.into_iter().find(|columns| !columns.is_empty()).unwrap_or_default(),
         )?;
+
         if phones.is_empty() && (main.is_none() || self.headings.len() < 2) {
             // Digits alone may be an ID, so they count only if the file has nothing else.
             let mut found =
@@ -162,6 +171,7 @@ impl Table<'_> {
             found.retain(|n| Some(*n) != main);
             phones.extend(self.single(found)?);
         }
+
         phones.retain(|n| Some(*n) != main);
         Ok(main.into_iter().chain(phones).collect())
     }

@@ -25,6 +25,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     if !name.is_empty() {
         Identifier::new(name, "0")?;
     }
+
     // The first value of a plain list must not be mistaken for a heading, and so be skipped.
     let is_data = |cells: &[String]| match cells {
         [only] if heading.is_empty() => {
@@ -36,6 +37,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     let table =
         Table::open(with_encoding(upload(request.file.clone()), &request.encoding)?, is_data)?;
     let column = choose_column(&table, heading, name)?;
+
     let mut cells = Vec::new();
     table.each_row(|_, row| {
         cells.push(Row { cells: vec![row.cell(column).to_owned()], ..row });
@@ -44,6 +46,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
     let readable = cells.iter().filter(|row| row.error.is_none());
     let values =
         Vec::from_iter(readable.map(|row| row.cell(0)).filter(|cell| table.is_value(cell)));
+
     let mut notes = table.notes();
     let name = match name {
         "" => derive_name(&table.headings[column], &values)?,
@@ -53,6 +56,7 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         let heading = table.heading(column);
         notes.push(format!("{heading:?} is read as the identifier {name}"));
     }
+
     let mut first_lines = HashMap::new();
     let mut rows = Vec::new();
     for row in &cells {
@@ -68,12 +72,14 @@ pub fn read_identifiers(request: &ReadErasureListRequest) -> Result<ErasureList,
         }
         rows.push(listed);
     }
+
     if values.iter().any(|cell| whole_number(cell).is_some()) {
         notes.push(
             "values such as 1001.0 are taken as written, and do not match 1001; export whole numbers as text"
                 .to_owned(),
         );
     }
+
     Ok(ErasureList { rows, notes })
 }
 

@@ -39,7 +39,7 @@ fn column(heading: &str, cells: &str) -> Result<String, String> {
 }
 
 #[test]
-fn a_day_is_stored_as_a_day() {
+fn a_date_without_a_time_is_stored_as_a_date() {
     for (heading, cells, expected) in [
         ("Birthday", "05/06/1990|31/12/1990", "'1990-06-05'|'1990-12-31'"),
         ("Birthday", "05/06/1990|12/31/65", "'1990-05-06'|'1965-12-31'"),

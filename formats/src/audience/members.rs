@@ -66,11 +66,13 @@ impl<'a> Converter<'a> {
                 "an import has no signal data; import the column as an attribute".to_owned()
             );
         }
+
         let table = &file.table;
         let zone = match zone {
             "" => None,
             name => Some(reading::zone(name).map_err(|_| format!("unknown time zone {name:?}"))?),
         };
+
         let used = columns
             .iter()
             .enumerate()
@@ -99,6 +101,7 @@ impl<'a> Converter<'a> {
             fields.push(Field { index, column, mapping, file });
         }
         fields.sort_by_key(|field| field.column.role() != ColumnRole::Key);
+
         let addresses = columns.iter().enumerate().filter_map(|(index, column)| {
             Some((
                 index,
@@ -118,6 +121,7 @@ impl<'a> Converter<'a> {
         let mut first_rows: HashMap<u64, (u32, u32)> = HashMap::with_capacity(self.file.rows);
         let mut mentions: HashMap<u64, (u32, u32)> = HashMap::new();
         let hasher = RandomState::new();
+
         let read = self.table.each_row(|part, row| {
             let verdict = self.verdict(&row);
             let member = self.member(&row, &verdict).and_then(|member| {
@@ -126,6 +130,7 @@ impl<'a> Converter<'a> {
                 {
                     return Err(format!("opted out on line {line}"));
                 }
+
                 let mut hashes = member
                     .identifiers
                     .iter()
@@ -141,11 +146,13 @@ impl<'a> Converter<'a> {
                         file => format!("duplicate of line {line} in {file}"),
                     });
                 }
+
                 let place = (part as u32, row.line as u32);
                 first_rows.insert(key, place);
                 mentions.extend(others.into_iter().map(|hash| (hash, place)));
                 Ok(member)
             });
+
             let mut error = member.as_ref().err().cloned().unwrap_or_default();
             if row.is_shifted
                 && !verdict.is_silent()
@@ -153,6 +160,7 @@ impl<'a> Converter<'a> {
             {
                 error += "; an opt-out in this row may not have been recorded";
             }
+
             let mut member = member.ok();
             let customer = match self.file.options.purpose {
                 ListPurpose::Unspecified => None,
@@ -209,17 +217,20 @@ impl<'a> Converter<'a> {
                 subscribed: consents && verdict.refusals(Channel::Email).next().is_none(),
             });
         }
+
         let field = self.key(row);
         let key = field
             .identifier(row.cell(field.index))
             .ok()
             .filter(|_| row.error.is_none() && !field.is_empty(row.cell(field.index)));
+
         let mut opt_outs = opt_outs::of(row, verdict, &self.addresses, key.is_some(), true);
         // The cells of a damaged row may have shifted, and a "no" from another column must not
         // unsubscribe anyone.
         let is_certain =
             !row.is_shifted || verdict.refusals(Channel::Email).any(|r| r.has_reason());
         opt_outs.retain(|opt_out| is_certain && !opt_out.only_if_new);
+
         let unsubscribes = opt_outs.iter().any(|opt_out| opt_out.address.is_empty());
         (!opt_outs.is_empty()).then(|| v1::ImportedCustomer {
             identifiers: Vec::from_iter(key.filter(|_| unsubscribes)),
@@ -258,8 +269,8 @@ impl<'a> Converter<'a> {
 
     /// The key and the addresses by which other rows of the same person are recognised.
     fn names(&self, row: &Row) -> impl Iterator<Item = String> {
-        let key = &self.fields[0];
-        let key = key.identifier(row.cell(key.index)).map(|key| format!("key {}", key.value));
+        let field = &self.fields[0];
+        let key = field.identifier(row.cell(field.index)).map(|key| format!("key {}", key.value));
         let addresses = self
             .addresses
             .iter()
@@ -285,6 +296,7 @@ impl<'a> Converter<'a> {
             let cell = shortened(row.cell(index));
             return Err(format!("must not be contacted: {heading} is {cell}"));
         }
+
         let mut identifiers = Vec::new();
         let mut attributes = Vec::new();
         let mut data = Vec::new();
@@ -315,6 +327,7 @@ impl<'a> Converter<'a> {
                 }
             }
         }
+
         let object = |entries: Vec<String>| {
             if entries.is_empty() { String::new() } else { format!("{{{}}}", entries.join(",")) }
         };
@@ -363,6 +376,7 @@ impl Field<'_> {
             && self.column.format() != ColumnFormat::Date
             && self.mapping.zone.is_some();
         let is_moment = || !self.file.is_import() && (is_timed_data || days::has_time(cell));
+
         let (value, expected) = match self.column.format() {
             ColumnFormat::Unspecified => return Ok(Some(quoted(cell))),
             ColumnFormat::Number => {
@@ -376,10 +390,10 @@ impl Field<'_> {
             ColumnFormat::Boolean => (boolean(cell).map(|b| b.to_string()), "true or false"),
             format => {
                 if format != ColumnFormat::Time {
-                    let date = days::read(&self.mapping, &self.column.heading, cell);
-                    let date = date.map_err(|_| {
-                        format!("{} is not a date in the chosen format", shortened(cell))
-                    })?;
+                    let date =
+                        days::read(&self.mapping, &self.column.heading, cell).map_err(|_| {
+                            format!("{} is not a date in the chosen format", shortened(cell))
+                        })?;
                     if date.is_none() || !is_moment() {
                         return Ok(date.as_deref().map(quoted));
                     }
@@ -409,6 +423,7 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
     if count(ColumnRole::Attribute) > ATTRIBUTES {
         return Err(format!("at most {ATTRIBUTES} columns can be attributes"));
     }
+
     let mut names = HashSet::new();
     for column in columns {
         let AudienceColumn { heading, name, .. } = column;

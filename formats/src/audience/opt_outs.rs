@@ -18,6 +18,7 @@ pub(super) fn of(
     let cells = |channel| {
         addresses.iter().filter(move |(_, of)| *of == channel).map(|(column, _)| row.cell(*column))
     };
+
     let mut all = Vec::new();
     let mut add = |address: String, refusal: &Finding, channel| {
         // One column often has the status, and another its date.
@@ -37,6 +38,7 @@ pub(super) fn of(
             all.push(opt_out);
         }
     };
+
     for refusal in verdict.refusals(Channel::Email) {
         if has_key && !refusal.is_email_bounce() {
             add(String::new(), refusal, Channel::Email);
@@ -50,6 +52,7 @@ pub(super) fn of(
             }
         }
     }
+
     for refusal in
         verdict.refusals(Channel::Phone).filter(|refusal| refusal.channel == Channel::Phone)
     {
@@ -57,5 +60,6 @@ pub(super) fn of(
             add(number.to_string(), refusal, Channel::Phone);
         }
     }
+
     all
 }

@@ -49,6 +49,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         "email" => email,
         name => headings.iter().position(|h| *h == squash(name)),
     };
+
     let key = hints
         .keys
         .iter()
@@ -69,6 +70,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
             found.map(|(name, kind)| (name.clone(), kind.clone()))
         };
         let identifier = hints.identifiers.iter().find(|name| is_same(name));
+
         let (mut role, name, kind) = if email == Some(index) {
             (ColumnRole::Identifier, "email".to_owned(), String::new())
         } else if let Some(name) = identifier {
@@ -80,6 +82,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         } else {
             (ColumnRole::Attribute, own.clone(), String::new())
         };
+
         let is_free = email == Some(index) || taken.insert(name.clone());
         if key == Some(index) {
             role = ColumnRole::Key;
@@ -91,6 +94,7 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
         {
             role = ColumnRole::Unspecified;
         }
+
         let format = match role {
             ColumnRole::Attribute | ColumnRole::Data => format(file, index, &own, &kind),
             _ => ColumnFormat::Unspecified,
@@ -102,12 +106,14 @@ pub(super) fn columns(file: &AudienceFile, hints: &ColumnHints) -> Vec<AudienceC
             ..AudienceColumn::default()
         });
     }
+
     let mut attributes =
         Vec::from_iter(columns.iter_mut().filter(|column| column.role() == ColumnRole::Attribute));
     attributes.sort_by_key(|column| !hints.attributes.contains_key(&column.name));
     for column in attributes.into_iter().skip(attribute_limit(file)) {
         column.set_role(ColumnRole::Unspecified);
     }
+
     columns
 }
 

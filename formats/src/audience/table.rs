@@ -89,6 +89,7 @@ impl Table {
         let early: Vec<Row> = list.rows.take(PREAMBLE).collect::<Result<_, _>>()?;
         let index = separator.map_or(Some(0), |_| first_row(&early)).ok_or("it is empty")?;
         let first = &early[index];
+
         let notes = Notes::default();
         let has_header = separator.is_none() || !(has_address(first) || is_data(&first.cells));
         let headings = if has_header {
@@ -105,6 +106,7 @@ impl Table {
         if index > 0 {
             notes.add(&format!("the text above line {} was skipped as a title", first.line));
         }
+
         let part = Part {
             input,
             name: String::new(),
@@ -132,10 +134,12 @@ impl Table {
             let is_named = rows.len() > 1 && rows[0].cells.iter().any(|cell| names_a_person(cell));
             is_named || rows.iter().filter(|row| has_address(row)).count() * 2 >= rows.len().max(1)
         };
+
         let sheets = input.open(score)?.contents.sheets;
         if sheets.len() < 2 || input.options.sheet.is_some() || has_people(&input) {
             return Table::open(input, |_| false);
         }
+
         let others = sheets.iter().take(PARTS).skip(1);
         let found = Vec::from_iter(others.filter(|sheet| has_people(&input.part(sheet))).cloned());
         // Keep the first sheet if it has an ID column: it may list people by a number that
@@ -143,6 +147,7 @@ impl Table {
         let first = Table::open(input.clone(), |_| false);
         let is_id = |heading: &String| is_code(&snake_case(heading));
         let has_ids = first.as_ref().is_ok_and(|table| table.headings.iter().any(is_id));
+
         match &found[..] {
             _ if has_ids => first,
             [] => first,
@@ -168,10 +173,12 @@ impl Table {
         if files.len() > PARTS {
             return Err(format!("the archive has more than {PARTS} lists; extract it first"));
         }
+
         let mut tables = files.iter().map(|file| {
             let mut table =
                 Table::open(input.part(file), |_| false).map_err(|why| format!("{file}: {why}"))?;
-            (table.parts[0].name, table.parts[0].status) = (file.clone(), status_in(file));
+            table.parts[0].name = file.clone();
+            table.parts[0].status = status_in(file);
             Ok::<_, String>(table)
         });
         let mut table = match tables.next() {
@@ -182,6 +189,7 @@ impl Table {
                 table
             }
         };
+
         if !files.is_empty() && !others.is_empty() {
             table
                 .notes
@@ -193,6 +201,7 @@ impl Table {
                 .add(&format!("the column {FILE_STATUS:?} comes from Mailchimp's file names"));
             table.headings.push(FILE_STATUS.to_owned());
         }
+
         Ok(table)
     }
 
@@ -242,6 +251,7 @@ impl Table {
                 self.notes.add(&part.input.advice(&note));
             }
         }
+
         match count {
             0 => Err("it has no rows below its header".to_owned()),
             count => Ok(count),

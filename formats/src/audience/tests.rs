@@ -82,7 +82,7 @@ fn rejected_rows_keep_their_line_and_say_why() {
 }
 
 #[test]
-fn the_proposal_follows_the_names_in_use() {
+fn proposed_column_names_match_the_names_already_in_use() {
     let hints = ColumnHints {
         keys: vec!["user_id".to_owned()],
         identifiers: vec!["user_id".to_owned()],

@@ -41,6 +41,7 @@ impl ConsentAnswers {
         if answers.len() > ANSWERS {
             return Err(format!("expected at most {ANSWERS} consent answers"));
         }
+
         let mut parsed = ConsentAnswers::default();
         for answer in answers.iter().rev() {
             let folded = fold(answer);
@@ -49,6 +50,7 @@ impl ConsentAnswers {
             let meaning = meaning.trim();
             let of_column = COLUMN_MEANINGS.iter().find(|(name, _)| *name == meaning);
             let of_value = VALUE_MEANINGS.iter().find(|(name, _)| *name == meaning);
+
             match (of_column, of_value) {
                 (Some((_, meaning)), _) => parsed.columns.push((subject, *meaning)),
                 (_, Some((_, word))) if subject.contains(':') => {

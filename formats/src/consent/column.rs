@@ -71,6 +71,7 @@ impl Column {
         let (kind, channel) = classify(name, file);
         let answer = answers.column(name);
         let explained = answers.values(name);
+
         let kind = match (answer, role.unwrap_or(kind)) {
             (Some((Kind::OptOut(_), _)), detected @ Kind::OptOut(_)) => detected,
             (Some((kind, _)), _) => kind,
@@ -81,6 +82,7 @@ impl Column {
             (None, detected) | (Some(Channel::All), detected @ Channel::Email) => detected,
             (Some(chosen), _) => chosen,
         };
+
         Column {
             name: name.to_owned(),
             channel,
@@ -161,6 +163,7 @@ impl Column {
             Word::Cancelled,
             Word::Mention,
         ]);
+
         match self.kind {
             Kind::Unrelated => None,
             Kind::Event => self.is_answered.then_some(Kind::Event),
@@ -186,6 +189,7 @@ impl Column {
         let is_list = self.file != FileKind::Events;
         let is_about_messages = self.kind == Kind::Topic
             || (is_list && self.kind == Kind::Status && self.channel != Channel::All);
+
         let has_opt_outs = self.has(&[Word::Unsubscribed])
             || (self.has(&[Word::Refused]) && is_about_messages)
             || (self.has(&[Word::Unsubscribe]) && (is_status || is_list))
@@ -209,6 +213,7 @@ impl Column {
             && self.has(&[Word::Active, Word::Subscribed, Word::Complained]);
         let is_commercial = !has_failed_addresses
             && (self.has(&[Word::Commercial]) || (!is_list && self.has(&[Word::Cancelled])));
+
         if !has_opt_outs
             && !is_mailing_list
             && !self.is_answered
@@ -216,6 +221,7 @@ impl Column {
         {
             return None;
         }
+
         // Among tags or lead statuses, "unsubscribed" keeps a person out of an audience and the
         // rest is irrelevant.
         let is_labels = self.file == FileKind::Audience
@@ -263,6 +269,7 @@ impl Column {
         if let Some(reason) = word.reason() {
             return Some(Named(reason));
         }
+
         Some(match (reading, word) {
             (Kind::OptOutDetail(_), Word::Blank | Word::No) | (Kind::Event, _) => Nothing,
             (_, Word::Subscribed) => Consent,

@@ -217,20 +217,24 @@ impl Terms {
                 _ => Kind::Event,
             };
         }
+
         let is_other_subject = self.any(&[OtherPurpose])
             || (self.any(&[Business]) && !self.any(&[Unsubscribe, OptOut, OptIn]));
         // A whole sentence can mention a link or end in any word, and still ask for consent.
         let is_sentence = self.0.iter().filter(|term| **term == Unknown).count() > 2;
         let is_detail = self.any(&[Never, Changed]) || self.ends_with(Detail);
+
         if is_other_subject && !self.names_messages() {
             Kind::Unrelated
         } else if (is_detail && !is_sentence) || (is_stated && self.any(&[Activity])) {
             // "Unsubscribed from campaign" may hold the name of a campaign, or yes and no.
             let is_email_marketing = self.any(&[Email]) && self.any(&[Marketing]);
-            match is_stated && (!self.any(&[Never]) || is_email_marketing) {
-                true => Kind::Possible,
-                false if self.any(&[Status]) && !self.any(&[Never]) => Kind::OtherStatus,
-                false => Kind::Unrelated,
+            if is_stated && (!self.any(&[Never]) || is_email_marketing) {
+                Kind::Possible
+            } else if self.any(&[Status]) && !self.any(&[Never]) {
+                Kind::OtherStatus
+            } else {
+                Kind::Unrelated
             }
         } else if is_stated {
             self.stated()
@@ -303,6 +307,7 @@ impl Terms {
         {
             return None;
         }
+
         let has_verb = self.any(&[Allow, Deny, Not]);
         if self.any(&[Address]) {
             return has_verb.then_some(Kind::Possible);
@@ -315,6 +320,7 @@ impl Terms {
             let is_preference = self.any(&[Preference]) && self.any(&[Marketing]);
             return ((has_verb && is_request) || is_preference).then_some(Kind::Unclear);
         }
+
         // "Call accepted" and "Email rejected" report what happened.
         let is_outcome = file == FileKind::Events
             && !self.any(&[Marketing])
@@ -384,6 +390,7 @@ fn compound(word: &str) -> Option<Vec<Term>> {
             is_joined.then(|| [&[term], &rest[..]].concat())
         });
     }
+
     // Require a term about consent or messages, or ordinary words would be split too: "noon" into
     // "no" and "on".
     let is_telling = |term: &Term| {
@@ -457,6 +464,7 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
         }
         _ => None,
     };
+
     // HubSpot puts the name of a subscription, which can be any text, after "Opted out of email:".
     let start = heading.split_once(": ").map(|(start, _)| Terms::of(start));
     let terms = start

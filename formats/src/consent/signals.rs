@@ -126,6 +126,7 @@ impl SignalConsent {
         let file = self.file(name).file;
         let mut settings = settings.for_survey();
         settings.consent = Some(self.clone());
+
         for pass in [Pass::Observe, Pass::Collect] {
             self.state().files[file].pass = pass;
             settings.without_ids = pass == Pass::Observe;
@@ -139,6 +140,7 @@ impl SignalConsent {
                     return Err(OpenError::File(text.to_owned()));
                 }
             }
+
             let file = &mut self.state().files[file];
             file.pass = Pass::Mark;
             file.reader.finish();
@@ -149,6 +151,7 @@ impl SignalConsent {
                 break;
             }
         }
+
         Ok(())
     }
 
@@ -264,9 +267,11 @@ impl FileConsent {
         if file.pass == Pass::Observe || !file.has_consent() {
             return Ok(Mark::Unchanged);
         }
+
         let verdict = file.reader.verdict(cell);
         let opts_out = verdict.refusals(Channel::Email).any(|refusal| !refusal.is_email_bounce());
         let refusals = || verdict.refusals(Channel::Email).chain(verdict.refusals(Channel::Phone));
+
         if let Some(first) = refusals().next().filter(|_| file.pass != Pass::Mark) {
             *file.refusals.entry(first.column).or_default() += 1;
             let subject = subject();
@@ -276,6 +281,7 @@ impl FileConsent {
                 .filter(|date| *date < Timestamp::now())
                 .map(|date| date.as_microsecond())
                 .fold(subject.time.unwrap_or(NOW), i64::max);
+
             for key in file.entries(&verdict, opts_out, line, &cell) {
                 let latest = state.suppressions.entry(key).or_insert(time);
                 *latest = time.max(*latest);
@@ -291,9 +297,11 @@ impl FileConsent {
                 state.source = subject.source;
             }
         }
+
         if file.pass == Pass::Single {
             file.reader.check_questions()?;
         }
+
         let is_mapped =
             verdict.0.iter().any(|finding| file.reader.columns[finding.column].is_validated);
         Ok(match (opts_out, is_mapped) {
@@ -340,6 +348,7 @@ impl File {
                         cells.len() - 1
                     }
                 };
+
             cells[index] = Some(text);
             if matches!(self.pass, Pass::Observe | Pass::Single) {
                 self.reader.columns[index].observe(text, line);
@@ -384,6 +393,7 @@ impl File {
             .refusals(Channel::Email)
             .filter(|r| r.reason() != SuppressionReason::Unsubscribed);
         let by_phone = verdict.refusals(Channel::Phone).filter(|r| r.channel == Channel::Phone);
+
         let mut entries = Vec::new();
         for (refusal, channel) in
             failures.map(|r| (r, Channel::Email)).chain(by_phone.map(|r| (r, Channel::Phone)))
@@ -402,6 +412,7 @@ impl File {
                     addresses.into_iter().map(|address| (address, i32::from(refusal.reason()))),
                 );
             }
+
             let is_explicit = refusal.is_explicit();
             // Shops say "no" to SMS for everyone who has not given a number.
             let has_no_number =
@@ -414,6 +425,7 @@ impl File {
                 self.reader.ask_about_phones();
             }
         }
+
         entries
     }
 

@@ -100,6 +100,7 @@ impl Word {
             _ if is_unavailable(text) => return Word::Unavailable,
             _ => {}
         }
+
         // Matching ignores punctuation, so rule out values such as `=TRUE`, `/unsubscribe` and
         // `yes?` first.
         if text.len() > VALUE_BYTES || text.starts_with(['#', '=', '/', '!']) || text.ends_with('?')
@@ -113,6 +114,7 @@ impl Word {
         if is_date(text) {
             return Word::Date;
         }
+
         let in_list = || {
             // In `{"unsubscribed": false}`, the word is only a key.
             text.split([',', ';', '|'])
@@ -127,6 +129,7 @@ impl Word {
                 && !text.contains('@')
                 && !text.contains("://")
         };
+
         let word = WORDS.get(squashed.as_str()).copied().or_else(|| is_list.then(in_list)?);
         word.or_else(|| is_mention().then_some(Word::Mention)).unwrap_or(Word::Unknown)
     }

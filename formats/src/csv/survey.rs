@@ -18,7 +18,9 @@ pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
 impl CsvRows {
     pub(super) fn see_order(&mut self, signal: Option<&Signal>) {
         let line = self.line();
-        if let (Some((column, orders)), Some(signal)) = (&mut self.orders, signal) {
+        if let Some((column, orders)) = &mut self.orders
+            && let Some(signal) = signal
+        {
             let order = self.rows.record.get(*column).unwrap_or_default();
             orders.see(order.trim_ascii(), signal, line);
         }

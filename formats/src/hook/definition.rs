@@ -134,12 +134,15 @@ impl Definition {
                 text.len()
             ));
         }
+
         let node = document::read(text).map_err(|e| format!("line {}: {}", e.line, e.message))?;
         let root = Entry { node: &node, path: String::new(), parsed: &Parsed::default() };
         root.only(&KEYS)?;
+
         let each = root.optional("each", each::parse)?;
         root.declare(ITEM);
         let item = Some(ITEM);
+
         let customer = root.required("customer")?;
         let identifiers = customer.named(SIGNAL_IDENTIFIERS)?;
         if identifiers.is_empty() {
@@ -148,6 +151,7 @@ impl Definition {
         for (name, _) in &identifiers {
             Identifier::new(name, "x").map_err(|why| customer.error(&why))?;
         }
+
         let data = match root.get("data") {
             Some(data) if data.is_map() => Data::Fields(data.named(EXPRESSIONS)?),
             _ => Data::Whole(root.choice("data", item)?),
@@ -160,13 +164,14 @@ impl Definition {
             root.optional("trim_to", |names| names.list().iter().map(Entry::text).collect())?;
         let add = root.optional("add", |entry| entry.named(EXPRESSIONS))?;
         let attributes = root.optional("attributes", |entry| entry.named(ATTRIBUTES))?;
-        let has_rule_list = (root.get("suppress"))
-            .is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
+        let has_rule_list =
+            root.get("suppress").is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
         let rules = root.optional("suppress", |rules| {
             rules.list().into_iter().map(|rule| suppress(&rule, has_rule_list)).collect()
         })?;
         let common_signals =
             root.optional("common_signals", |entry| entry.one_of(&["true", "false"]))?;
+
         let mut definition = Definition {
             common_signals: common_signals == Some("true"),
             features: Vec::new(),
@@ -191,21 +196,27 @@ impl Definition {
             suppress: rules.unwrap_or_default(),
             records: Rules::parse(&root)?,
         };
+
+        definition.features = definition.required_features(&root, common_signals.is_some());
+        Ok(definition)
+    }
+
+    /// Lists the features that a cluster must support to run the document at `root`.
+    fn required_features(&self, root: &Entry<'_>, sets_common_signals: bool) -> Vec<Feature> {
         let has_levels = root.get("each").is_some_and(|each| each.is_map());
         let reshapes = has_levels || root.get("add").is_some() || root.parsed.decodes.get();
+        let tracks_people =
+            self.person.is_some() || self.records.has_routed_links() || !self.trim_to.is_empty();
+
         let features = [
-            has_rule_list.then_some(Feature::OptOutRules),
-            (!definition.records.is_empty()).then_some(Feature::HookData),
-            common_signals.map(|_| Feature::MessageRecords),
-            (definition.person.is_some()
-                || definition.records.has_routed_links()
-                || !definition.trim_to.is_empty())
-            .then_some(Feature::HookPeople),
+            self.has_rule_list.then_some(Feature::OptOutRules),
+            (!self.records.is_empty()).then_some(Feature::HookData),
+            sets_common_signals.then_some(Feature::MessageRecords),
+            tracks_people.then_some(Feature::HookPeople),
             reshapes.then_some(Feature::HookDecoding),
-            definition.verify.as_ref().and_then(Verify::feature),
+            self.verify.as_ref().and_then(Verify::feature),
         ];
-        definition.features = features.into_iter().flatten().collect();
-        Ok(definition)
+        features.into_iter().flatten().collect()
     }
 
     /// Whether the hook must name a secret or a public key.

@@ -78,6 +78,7 @@ fn descend(
     let Some(Level { name, values }) = levels.get(depth) else {
         return visit(Ok(reader), parent);
     };
+
     let key = match levels.len() {
         1 => "each".to_owned(),
         _ => format!("each.{name}"),
@@ -94,10 +95,12 @@ fn descend(
         }
         Err(why) => return visit(Err(Skip::Invalid(why)), parent),
     };
+
     counts[depth] += list.len();
     if counts[depth] > EVENTS {
         return Err(too_many_events());
     }
+
     // A single element at the outermost level is usually the whole decoded body, so it gets the
     // larger, per-request budget.
     let budget = if depth + 1 < levels.len() && depth == 0 && list.len() == 1 {

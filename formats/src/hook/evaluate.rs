@@ -187,6 +187,7 @@ impl Definition {
         let body = &scope.0[0];
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
+
         let budget = Budget::new();
         let signal_budget = Budget::new();
         let request = Reader { budget: Some(&budget), ..scope.reader(REQUEST_BUDGET, None) };
@@ -196,14 +197,17 @@ impl Definition {
                 (Err(skip), None) => return items.push(Err(skip), Vec::new(), &item.to_json()),
                 (Ok(reader), None) => reader,
             };
+
             let selected = self.select(reader);
             let undecided = budget.take_exceeded();
             let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
+
             // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs
             // from being read.
             let signal = reader.within(&signal_budget);
             let id = items.fallback_id(request_id);
             let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
+
             let mut opt_outs =
                 if is_ignored { Vec::new() } else { Vec::from_iter(self.own_opt_out(reader)) };
             // A list of rules also applies to events that `where` ignores. A single rule does not,
@@ -215,6 +219,7 @@ impl Definition {
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
                 }
             }
+
             // If `where` exceeded a limit, the opt-outs that depend on it can be neither recorded
             // nor ruled out.
             let count = opt_outs.len();
@@ -225,6 +230,7 @@ impl Definition {
                 None => items.push(event, opt_outs, &item.to_json()),
             }
         })?;
+
         // With only one event, search the whole body for message IDs, because the item itself may
         // be just a recipient.
         if let [only] = items.items.as_mut_slice() {
@@ -261,6 +267,7 @@ impl Definition {
                 identifiers.push(v1::Identifier { name, value });
             }
         }
+
         let has_customer = !identifiers.is_empty();
         let about = self.records.about(reader, has_customer).map_err(Skip::Invalid)?;
         if !has_customer && about.is_none() {
@@ -270,6 +277,7 @@ impl Definition {
                 tried.collect::<Vec<_>>().join(", ")
             )));
         }
+
         let mut event = self.content(reader, item, fallback_id).map_err(Skip::Invalid)?;
         event.signal.source = super::source(name);
         event.person = self.person(reader, &identifiers).map_err(Skip::Invalid)?;
@@ -293,6 +301,7 @@ impl Definition {
         let time = self.time(reader, &self.time)?;
         let attributes = reader.map("attributes", &self.attributes)?;
         let (data, notes) = self.trimmed(self.data(reader, item)?);
+
         Ok(Event {
             notes,
             has_fallback_id: id.is_none(),
@@ -335,8 +344,9 @@ impl Definition {
         };
         let zone = reader
             .text("zone", &self.zone)?
-            .map(|name| sojourn_journey::data::reading::zone_or_offset(&name));
-        let zone = zone.transpose().map_err(|why| format!("zone: {why}"))?;
+            .map(|name| sojourn_journey::data::reading::zone_or_offset(&name))
+            .transpose()
+            .map_err(|why| format!("zone: {why}"))?;
         read_time("time", &text, zone).map(Some).map_err(|error| {
             // The error suggests a command-line flag. Refer to the document's `zone` instead.
             match error.in_body().split_once("--time-zone ") {
@@ -435,10 +445,12 @@ impl Definition {
             }
             return Ok(None);
         }
+
         let reason = Reason::ALL.into_iter().find(|known| known.name() == word).ok_or_else(|| {
             let known = Reason::ALL.map(Reason::name).join(", ");
             format!("suppress.reason: expected {known}, {SUBSCRIBED} (in a list of rules) or null, found {word:?}")
         })?;
+
         let key = "suppress.address";
         let identifiers = self.readable_identifiers(reader);
         let address = if rule.channel.is_some() && !identifiers.is_empty() {
@@ -446,6 +458,7 @@ impl Definition {
         } else {
             Some(scalar(key, &reader.required(key, &rule.address)?)?)
         };
+
         let mut times = [&rule.time, &self.time].into_iter();
         let note = signal.text("suppress.note", &rule.note).ok().flatten();
         Ok(Some(OptOut {

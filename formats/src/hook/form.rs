@@ -81,15 +81,17 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
     let boundary = parameter(content_type, "boundary")
         .filter(|boundary| (1..=BOUNDARY_BYTES).contains(&boundary.len()))
         .ok_or_else(|| malformed("Content-Type has no valid boundary"))?;
-    let delimiter = format!("\r\n--{boundary}");
-    let delimiter = delimiter.as_bytes();
+
+    let delimiter = format!("\r\n--{boundary}").into_bytes();
     let (_, mut rest) =
         split_once(body, &delimiter[2..]).ok_or_else(|| malformed("the boundary is missing"))?;
+
     let mut fields = Fields::new();
     while !rest.starts_with(b"--") {
-        let (part, next) = split_once(rest, delimiter)
+        let (part, next) = split_once(rest, &delimiter)
             .ok_or_else(|| malformed("the closing boundary is missing"))?;
         rest = next;
+
         let (head, content) = split_once(part, b"\r\n\r\n").unwrap_or((part, &[]));
         let head = String::from_utf8_lossy(head);
         let header = |name: &str| {
@@ -101,6 +103,7 @@ pub(super) fn multipart(body: &[u8], content_type: &str) -> Result<Fields, Unrea
         };
         let disposition = header("content-disposition");
         let media = header("content-type");
+
         let name = parameter(disposition, "name").ok_or_else(|| malformed("a part has no name"))?;
         let value = match parameter(disposition, "filename") {
             Some(file) => json!({ "filename": file, "content_type": media, "size": content.len() }),

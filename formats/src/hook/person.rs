@@ -121,12 +121,14 @@ impl Definition {
         let Some(id) = id.and_then(|id| usable(&id.name, &id.value)) else {
             return Ok(None);
         };
+
         let mut same = rule.ids("person.same", &rule.same, reader)?;
         let mut duplicates = rule.ids("person.duplicates", &rule.duplicates, reader)?;
         if same.is_empty() || !(same.contains(&id) || duplicates.contains(&id)) {
             same.push(id.clone());
         }
         duplicates.retain(|id| !same.contains(id));
+
         let holds = |key: &str, condition: Option<&Expression>| {
             condition.map_or(Ok(false), |condition| reader.holds(key, condition))
         };

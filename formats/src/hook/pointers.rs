@@ -36,6 +36,7 @@ pub fn pointer_items(
     let text = request.json()?;
     let body: &RawValue = serde_json::from_slice(&text).map_err(|error| not_json(&error))?;
     let mut items = Items::new(hook.each.is_some());
+
     let events = match hook.each.as_deref().map(|at| (at, json::pointer(body, at))) {
         None => vec![body],
         Some((_, Some(batch))) if batch.get().starts_with('[') => elements(batch)?,
@@ -46,6 +47,7 @@ pub fn pointer_items(
             return Ok(items);
         }
     };
+
     let mut notes = Vec::new();
     if !items.is_batch && body.get().starts_with('[') && has_more_events(hook, body) {
         notes.push(
@@ -53,6 +55,7 @@ pub fn pointer_items(
                 .to_owned(),
         );
     }
+
     for event in events {
         let mapped = match signal(hook, request, event, &items.fallback_id(request_id)) {
             Ok(signal) => Ok(Event {
@@ -152,6 +155,7 @@ fn signal(
         |i| is_blank(body, &i.value),
         |i| text(body, &i.value, "the customer's identifier"),
     )?;
+
     let mut attributes = Map::new();
     for attribute in &hook.attributes {
         // Attributes are optional.
@@ -159,6 +163,7 @@ fn signal(
             attributes.insert(attribute.name.clone(), value);
         }
     }
+
     let data = match value_at(body, &hook.data_at)? {
         Some(data) if data.is_object() || hook.data_at.is_empty() => json::signal_data(&data),
         Some(_) | None => {
@@ -168,6 +173,7 @@ fn signal(
             ));
         }
     };
+
     let id = event_id(hook, request, body, &kind)?;
     Ok(v1::Signal {
         id: names::signal_id(id.unwrap_or_else(|| fallback_id.to_owned())),
@@ -230,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn bodies_of_any_form_become_signals() {
+    fn json_pointers_map_a_nested_body_to_a_signal() {
         let hook = v1::Hook {
             name: "pay".into(),
             r#type: "pay.".into(),
@@ -253,12 +259,14 @@ mod tests {
             } }
         });
         let read = |body: &Value| hook_signal(&hook, body.to_string().as_bytes(), "x");
+
         let signal = read(&body).expect("a signal");
         assert_eq!((signal.id.as_str(), signal.r#type.as_str()), ("17", "pay.order_created"));
         assert_eq!(signal.identifiers, [at("email", "ann@example.org")]);
         assert_eq!(signal.attributes, r#"{"name":"Ann"}"#);
         assert_eq!(signal.time, Some(1_767_603_600_000_000));
         assert!(signal.data.starts_with(br#"{"created_at""#));
+
         for (seconds, micros) in [
             (json!(1_767_603_600), 0),
             (json!(1_767_603_600_250_u64), 250_000),
@@ -269,6 +277,7 @@ mod tests {
             let time = read(&body).expect("a signal").time;
             assert_eq!(time, Some(1_767_603_600_000_000 + micros));
         }
+
         let mut without = body.clone();
         without["data"]["attributes"]["user_email"] = Value::Null;
         let error = read(&without).expect_err("no customer").to_string();
@@ -276,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_is_no_object_is_data_too() {
+    fn a_body_that_is_not_an_object_still_becomes_signal_data() {
         let hook = v1::Hook {
             r#type: "a.b".into(),
             customer: vec![at("id", "/0")],

@@ -77,6 +77,7 @@ pub fn event(
             let ids = person.duplicates.iter().chain(&person.same).map(ToString::to_string);
             format!("merges {}", Vec::from_iter(ids).join(", "))
         }));
+
         let signal = match &event.about {
             Some(about) if event.signal.identifiers.is_empty() => {
                 event.notes.push(format!("goes to {about}"));
@@ -93,6 +94,7 @@ pub fn event(
         };
         Ok((signal.map_err(Skip::Invalid)?, event.notes))
     });
+
     let (signal, outcome, message) = match checked {
         Ok((signal, notes)) => (Some(signal), "accepted", notes.join("; ")),
         Err(Skip::Ignored(why) | Skip::Erased(why)) => (None, "ignored", why),

@@ -34,12 +34,14 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         Value::Map(given) => given,
         _ => BTreeMap::new(),
     };
+
     let address = given.get(EMAIL).map(Value::to_text).unwrap_or_default();
     let Some(Identifier { name, value }) =
         Identifier::new(EMAIL, address.trim()).ok().filter(|key| is_address(&key.value))
     else {
         return Err(Unreadable::Malformed("the email address is missing or not valid".to_owned()));
     };
+
     let mut data = BTreeMap::new();
     for field in hook.form.iter().flat_map(|form| &form.fields) {
         let is_filled =
@@ -58,6 +60,7 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         }
         data.insert(field.clone(), value.clone());
     }
+
     let json = Value::Map(data).to_json();
     let signal = v1::Signal {
         id: id.to_owned(),

@@ -160,6 +160,7 @@ impl Rules {
                 removed: rule.optional("removed", |entry| entry.expression(Some(ITEM)))?,
             });
         }
+
         let mut about = Vec::new();
         for rule in rules(root, "about")? {
             rule.only(&["record", "id", "copy_as"])?;
@@ -173,6 +174,7 @@ impl Rules {
             let copy_as = rule.choice("copy_as", Some(ITEM))?;
             about.push(AboutRule { name, copy_as });
         }
+
         Ok(Rules { links, about })
     }
 
@@ -218,6 +220,7 @@ impl Rules {
                 None if is_copy => continue,
                 None => None,
             };
+
             let about = found.get_or_insert_with(|| About {
                 records: Vec::new(),
                 gives: Vec::new(),
@@ -227,6 +230,7 @@ impl Rules {
                 about.records.push(record);
             }
         }
+
         if let Some(about) = found.as_mut().filter(|_| !has_customer) {
             for rule in self.links.iter().filter(|rule| rule.is_routed) {
                 about.gives.extend(rule.name.read("link.id", reader)?);

@@ -123,6 +123,7 @@ impl<'a> Envelope<'a> {
                 return Err(Unreadable::Malformed(why));
             }
         };
+
         let context = match self.context.map(|context| object(context.get())) {
             Some(Ok(context)) => context,
             Some(Err(why)) if call.is_none() => {
@@ -138,12 +139,14 @@ impl<'a> Envelope<'a> {
             context,
             sent_at: sent_at.and_then(|time| Time::parse(time).ok()),
         };
+
         for text in calls {
             let fields = object(text);
             let opt_out = match &fields {
                 Ok(fields) => mapper.opt_out(fields, call),
                 // A call that was rejected only for its size can still carry an opt-out.
-                Err(_) => (serde_json::from_str(text).ok())
+                Err(_) => serde_json::from_str(text)
+                    .ok()
                     .and_then(|fields: Object| mapper.opt_out(&fields, call)),
             };
             let id = items.fallback_id(request_id);
@@ -270,6 +273,7 @@ impl Mapper<'_> {
                 )));
             }
         };
+
         let mut event = Event::default();
         let mut data = take_object(&mut fields, content)?;
         if call == "identify" {
@@ -277,6 +281,7 @@ impl Mapper<'_> {
                 data.entry(name.as_str()).or_insert_with(|| value.clone());
             }
         }
+
         let traits = (call == "identify").then_some(&data);
         event.signal.identifiers = self.identifiers(&fields, &call, traits, &mut event.notes)?;
         let mut traits = traits.cloned().unwrap_or_default();
@@ -287,11 +292,13 @@ impl Mapper<'_> {
         if !attributes.is_empty() {
             event.signal.attributes = Value::Object(attributes).to_string().into();
         }
+
         for name in extras {
             if let Some(value) = text(&fields, name)? {
                 data.entry(*name).or_insert(value.into());
             }
         }
+
         let mut context = take_object(&mut fields, "context")?;
         let prefix = type_prefix(self.source.hook);
         event.signal.r#type = match call.as_str() {
@@ -301,6 +308,7 @@ impl Mapper<'_> {
         event.signal.id = names::signal_id(text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
+
         // Copy the batch's context only after validation. Invalid calls do not count it towards the
         // request's size limit, so copying it for them would be unbounded work.
         if !data.contains_key("context") {
@@ -313,6 +321,7 @@ impl Mapper<'_> {
                 data.insert("context".to_owned(), context.into());
             }
         }
+
         event.signal.data = Value::Object(data).to_string().into();
         Ok(event)
     }
@@ -330,6 +339,7 @@ impl Mapper<'_> {
             "alias" => Some(required(fields, "previousId")?),
             _ => text(fields, "anonymousId")?,
         };
+
         let identity = self.source.identity;
         // A browser key is public, so anyone can send any pair of IDs. Merging two people would
         // give one the other's address and opt-out.
@@ -344,12 +354,14 @@ impl Mapper<'_> {
                  listed last in the identity settings"
             ));
         }
+
         let mut found = vec![(user_name, user), (anonymous_name, anonymous)];
         found.retain(|(_, value)| value.is_some());
         let Some(&(first, _)) = found.first() else {
             let why = "the call has neither `userId` nor `anonymousId`";
             return Err(Skip::NoCustomer(why.to_owned()));
         };
+
         let is_linked = |name: &str| identity.is_some_and(|i| i.rank(name).is_some());
         if let Some(traits) = traits.filter(|_| !self.key.browser && is_linked(first)) {
             for name in ["email", "phone"] {
@@ -358,6 +370,7 @@ impl Mapper<'_> {
                 }
             }
         }
+
         let identifiers = found.into_iter().filter_map(|(name, value)| {
             let name = name.to_owned();
             let value = value?;
@@ -371,6 +384,7 @@ impl Mapper<'_> {
         let mut traits: Vec<(&String, &Value)> = traits.iter().collect();
         // Put consent traits first, so that the attribute limits never drop an opt-out.
         traits.sort_by_key(|(name, _)| !affects_consent(name));
+
         let mut attributes = Object::new();
         let mut forbidden = Vec::new();
         let mut too_large = Vec::new();
@@ -386,6 +400,7 @@ impl Mapper<'_> {
                 attributes.insert(name.clone(), value.clone());
             }
         }
+
         for (names, why) in [
             (forbidden, "this browser key may not set them"),
             (too_large, "they exceed the limits of a customer's attributes"),
@@ -412,8 +427,12 @@ impl Mapper<'_> {
         };
         // Correct clock skew only for browsers. Servers have accurate clocks, and may resend an old
         // `sentAt` when they retry.
-        let skew = self.sent_at.filter(|_| self.key.browser).map(|sent| self.source.now - sent.0);
-        let skew = skew.filter(|skew| skew.abs() > SKEW).unwrap_or(0);
+        let skew = self
+            .sent_at
+            .filter(|_| self.key.browser)
+            .map(|sent| self.source.now - sent.0)
+            .filter(|skew| skew.abs() > SKEW)
+            .unwrap_or(0);
         Ok(Some(time.saturating_add(skew)))
     }
 }

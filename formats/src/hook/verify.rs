@@ -143,12 +143,12 @@ impl Verify {
     /// The request lacks a part of it.
     pub fn proof(&self, scope: &Scope) -> Result<Proof, String> {
         let reader = scope.reader(REQUEST_BUDGET, None);
-        let given = into_list(reader.required("verify.given", &self.given)?);
-        let given = given
+        let given = into_list(reader.required("verify.given", &self.given)?)
             .iter()
             .take(SIGNATURES)
             .map(|value| scalar("verify.given", value))
             .collect::<Result<Vec<_>, _>>()?;
+
         let mut written = Value::Null;
         let mut time = None;
         if !self.time.is_empty() {
@@ -157,6 +157,7 @@ impl Verify {
             time = Some(read_time("verify.time", &text, None).map_err(|e| e.in_body())?);
             written = Value::String(text);
         }
+
         let parts = match &self.over {
             Some(over) => scope
                 .reader(REQUEST_BUDGET, Some(("time", &written)))
@@ -170,6 +171,7 @@ impl Verify {
                 other => signed.extend(other.to_text().into_bytes()),
             }
         }
+
         Ok(Proof { given, signed, time })
     }
 }
@@ -185,12 +187,14 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
         Algorithm::Sns => &["by", "topic", "service"],
         _ => &["by", "given", "over", "time", "tolerance"],
     })?;
+
     let time = entry.choice("time", None)?;
     let extra = (!time.is_empty()).then_some("time");
     let over = entry.optional("over", |over| over.expression(extra))?;
     if extra.is_some() && !over.as_ref().is_some_and(|o| o.roots().contains("time")) {
         return Err(entry.error("`over` must include `time`, or anyone could replace the time"));
     }
+
     let tolerance = entry.optional("tolerance", |entry| {
         let span = sojourn_journey::language::wait::exact(&entry.text()?);
         span.map(|span| span.0).map_err(|why| entry.error(&why))
@@ -198,6 +202,7 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
     if tolerance.is_some() && time.is_empty() {
         return Err(entry.error("`tolerance` needs `time`"));
     }
+
     let claims: Option<Vec<(String, String)>> = entry.optional("claims", |claims| {
         claims
             .entries()?
@@ -212,12 +217,14 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Verify, String> {
             "`jwks` needs `claims` such as `iss` or `aud`, because the same keys may sign for the sender's other customers",
         ));
     }
+
     let fixed = |source: &str| Expression::parse(source).map_err(|refused| refused.message);
     let (given, topics) = match by {
         Algorithm::Basic => (vec![fixed("headers.authorization")?], Vec::new()),
         Algorithm::Sns => (vec![fixed("body.Signature")?], topics(entry)?),
         _ => (entry.required("given")?.expressions(None)?, Vec::new()),
     };
+
     Ok(Verify {
         by,
         tolerance: tolerance.unwrap_or(TOLERANCE),

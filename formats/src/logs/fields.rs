@@ -100,6 +100,7 @@ impl Fields {
                     let form = mapping.data_json.contains(name).then_some(Form::Json);
                     object.add(name.as_str(), json(mapping, name, form, value)?);
                 }
+
                 let case = event.case.iter().filter(|_| mapping.case_attributes);
                 for attribute in case.flat_map(|case| &case.attributes) {
                     let name = format!("{}{}", key::OF_CASE, attribute.key);
@@ -110,6 +111,7 @@ impl Fields {
                 }
             }
         }
+
         object.finished()
     }
 

@@ -106,7 +106,8 @@ impl Input {
     /// Selects a sheet or archive entry that [`Input::parts`] lists.
     pub fn part(&self, name: &str) -> Input {
         let mut part = self.clone();
-        (part.options.sheet, part.fields) = (Some(name.to_owned()), OnceLock::new());
+        part.options.sheet = Some(name.to_owned());
+        part.fields = OnceLock::new();
         part
     }
 
@@ -218,7 +219,8 @@ impl ListRows {
                         let check =
                             |width| cells::check_width(&rows.record, width, rows.separator).err();
                         if let Some(why) = width.and_then(check) {
-                            (row.error, row.is_shifted) = (Some(why), true);
+                            row.error = Some(why);
+                            row.is_shifted = true;
                         }
                         return Ok(Some(row));
                     }

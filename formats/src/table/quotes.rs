@@ -75,6 +75,7 @@ impl<R: Read> Quotes<R> {
     fn take(&mut self, byte: u8) -> Option<String> {
         self.length += 1;
         let last = std::mem::replace(&mut self.last, byte);
+
         self.place = match (self.place, byte) {
             (RowState::Quoted, _) if self.escape == Some(byte) => RowState::Escaped,
             (RowState::Escaped, _) => RowState::Quoted,
@@ -87,7 +88,8 @@ impl<R: Read> Quotes<R> {
                 RowState::Quoted
             }
             (RowState::Begin, b'"') => {
-                (self.opened, self.length) = (self.line, 0);
+                self.opened = self.line;
+                self.length = 0;
                 RowState::Quoted
             }
             (_, b'\r' | b'\n') => RowState::Begin,
@@ -109,6 +111,7 @@ impl<R: Read> Quotes<R> {
             }
             _ => RowState::Plain,
         };
+
         let ends_row = self.place == RowState::Begin && matches!(byte, b'\r' | b'\n');
         if self.row == 0 && !ends_row {
             self.row_lines.push_back(self.line);
@@ -123,6 +126,7 @@ impl<R: Read> Quotes<R> {
         if self.row > 2 * LONGEST {
             return Some(format!("line {} is longer than {} MiB", self.line, (2 * LONGEST) >> 20));
         }
+
         self.line += u64::from(byte == b'\r' || (byte == b'\n' && last != b'\r'));
         None
     }

@@ -35,7 +35,7 @@ fn error(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn an_interval_is_a_duration_wherever_it_is() {
+fn a_parquet_interval_is_read_as_a_duration_at_any_depth() {
     let key = INTERVAL.replace(" x ", " key ");
     for (columns, data) in [
         (INTERVAL.to_owned(), r#"{"x":"*"}"#),

@@ -124,6 +124,7 @@ fn codes_and_ambiguous_amounts_stay_text() {
         assert_eq!(found, quoted.map(|text| format!("a {{\"{heading}\":{text}}}")));
         assert!(notes.contains(note) && notes.is_empty() == note.is_empty(), "{heading}: {notes}");
     }
+
     let mut late = vec!["1.50"; 3_000];
     late.push("free");
     let (found, notes) = upload("price", &late);
@@ -154,7 +155,7 @@ fn the_first_row_with_an_id_stays_first_in_any_order() {
 }
 
 #[test]
-fn a_row_per_item_is_reported_unless_the_rows_have_ids() {
+fn several_rows_per_order_cause_a_warning_unless_the_rows_have_ids() {
     let notes = |name, text: &str, toml: &str| rows(open(name, text, toml)).1;
     let shopify = "Name,user,Lineitem name\n#2,a,Hat\n#1,a,Hat\n#2,a,Cap\n";
     let found = notes("a.csv", shopify, COLUMNS);
@@ -224,7 +225,7 @@ fn ids_written_as_floating_point_change_only_on_request() {
 }
 
 #[test]
-fn a_list_keeps_such_ids_unless_the_column_is_a_number() {
+fn a_list_keeps_floating_point_ids_as_written_unless_the_column_is_a_number() {
     let file = AudienceFile::from_bytes(b"id,name\n1001.0,Ann\n".to_vec(), "").unwrap();
     let hints = ColumnHints::default();
     let mut columns = file.propose(&hints);
@@ -242,7 +243,7 @@ fn a_list_keeps_such_ids_unless_the_column_is_a_number() {
 }
 
 #[test]
-fn a_directory_and_a_no_break_space_are_named() {
+fn errors_explain_a_directory_as_input_and_a_no_break_space_in_a_mapping() {
     let dir = tempfile::tempdir().unwrap();
     for name in ["_SUCCESS", "part-0.snappy.parquet"] {
         std::fs::write(dir.path().join(name), "").unwrap();

@@ -75,6 +75,7 @@ data: { text: message.text }
         ];
         assert_eq!(events(document, &json!({ "message": { "data": data } })), expected);
     }
+
     for (data, why) in [
         (json!("%%"), "`base64` failed: the text is not valid base64"),
         (json!("ew=="), "`json` failed: the text is not valid JSON"),
@@ -84,13 +85,14 @@ data: { text: message.text }
         let found = events(document, &json!({ "message": { "data": data } })).concat();
         assert!(found.starts_with("invalid: ") && found.contains(why), "{found}");
     }
+
     let features = Definition::parse(document).unwrap().features;
     assert_eq!(features, [Feature::HookDecoding]);
     assert!(Expression::parse("json(signal.data.text)").is_err());
 }
 
 #[test]
-fn an_event_goes_by_record_only_without_a_customer_or_as_a_copy() {
+fn an_event_is_routed_by_its_record_only_if_it_has_no_customer_or_is_copied() {
     let document = "
 each: body
 type: item.type
@@ -110,6 +112,7 @@ about:
         { "type": "d", "deal": 5 },
         { "type": "e", "order": 0 },
     ]);
+
     let expected = [
         "a [ann] {}; links order 17; unlinks deal 5",
         "b [] {}; goes to the customer of order 17",

@@ -62,6 +62,7 @@ fn only_a_limit_that_may_hide_an_opt_out_fails_the_request() {
     };
     let consent =
         "suppress: [{ address: body.to, reason: '\"subscribed\"', time: 'COSTLY ? 1 : 2' }]";
+
     for (lines, key) in [
         ("each: 'COSTLY ? [1] : []'", "each"),
         ("each: { a: body, item: 'COSTLY ? [1] : []' }", "each.item"),
@@ -77,6 +78,7 @@ fn only_a_limit_that_may_hide_an_opt_out_fails_the_request() {
         assert!(why.starts_with(&expected), "{why}");
         assert_eq!(item.event, Err(Skip::Invalid(why)));
     }
+
     for (lines, is_valid) in [
         ("", true),
         ("data: { large: 'COSTLY' }", false),
@@ -105,7 +107,7 @@ fn only_a_limit_that_may_hide_an_opt_out_fails_the_request() {
 
 /// Each use of the long text costs many steps but little time.
 #[test]
-fn signals_that_use_up_their_budget_leave_the_opt_outs_theirs() {
+fn opt_outs_are_still_read_when_signals_exhaust_their_budget() {
     let document = "each: body.to\ntype: '\"left\"'\ncustomer: { email: item }\n\
         add: { same: 'body.list.all(x, body.text.startsWith(\"a\"))' }\n\
         suppress: [{ address: item, reason: '\"complaint\"' }]";
@@ -131,13 +133,14 @@ fn only_the_newer_document_exceeding_a_limit_still_keeps_the_event_for_a_replay(
 }
 
 #[test]
-fn an_index_changes_no_result_and_a_batch_has_one_budget() {
+fn indexed_evaluation_gives_the_same_results_and_a_batch_shares_one_budget() {
     let value = |json: Value| {
         sojourn_journey::data::value::Value::from_json(json.to_string().as_bytes()).unwrap()
     };
     let rows = (0..40).map(|n| json!({ "id": n % 20, "n": n }));
     let rows = Vec::from_iter(rows.chain([json!({ "id": "3", "n": 40 })]));
     let base = Base::default();
+
     for odd in [
         json!({ "id": 3.0, "n": 41 }),
         json!({ "id": null, "n": 41 }),
@@ -146,7 +149,8 @@ fn an_index_changes_no_result_and_a_batch_has_one_budget() {
     ] {
         let mut rows = rows.clone();
         rows.insert(10, odd);
-        let (body, batch) = (value(json!(rows)), Batch::new(&["body"], u64::MAX));
+        let body = value(json!(rows));
+        let batch = Batch::new(&["body"], u64::MAX);
         for source in [
             "body.filter(v, v.id == item)",
             "body.exists(v, v.n > 20 && item == v.id)",
@@ -168,10 +172,10 @@ fn an_index_changes_no_result_and_a_batch_has_one_budget() {
         }
     }
 
-    let (body, batch) = (value(json!(vec![0; 1_001])), Batch::new(&["body"], 6_000));
-    let all = "body.all(x, x == 0)";
+    let body = value(json!(vec![0; 1_001]));
+    let batch = Batch::new(&["body"], 6_000);
     let bindings = [("body", &body)];
-    let all = Expression::parse(all).unwrap();
+    let all = Expression::parse("body.all(x, x == 0)").unwrap();
     assert!(all.eval_with(&base, &bindings).is_err());
     let holds = Ok(Ok(value(json!(true))));
     assert_eq!(batch.eval(&all, &base, &bindings), holds);

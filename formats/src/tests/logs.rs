@@ -75,7 +75,7 @@ fn a_mapping_means_the_same_for_a_log_as_for_a_table() {
 }
 
 #[test]
-fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
+fn a_logs_declared_encoding_is_used_unless_its_bytes_contradict_it() {
     let declared = |name: &str| XES.replace("UTF-8", name);
     let encoded = |text: &str, encoding: &'static encoding_rs::Encoding| {
         let (bytes, _, unmapped) = encoding.encode(text);
@@ -83,6 +83,7 @@ fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
         bytes.into_owned()
     };
     let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+
     let cases = [
         ("utf-8", XES.into()),
         ("windows-1250", encoded(&declared("windows-1250"), encoding_rs::WINDOWS_1250)),
@@ -100,6 +101,7 @@ fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
     for (name, bytes) in cases {
         assert_eq!(read(bytes, Format::Xes, &Mapping::default())[0], first(), "{name}");
     }
+
     let found = read(declared("klingon"), Format::Xes, &Mapping::default());
     assert!(
         found[0].starts_with("cannot open: it declares the unknown encoding \"klingon\""),
@@ -108,7 +110,7 @@ fn the_encoding_of_a_log_is_the_one_that_it_declares_if_it_is_true() {
 }
 
 #[test]
-fn what_is_no_log_is_refused_when_it_is_opened() {
+fn a_file_that_is_not_an_event_log_is_refused_on_opening() {
     let cases = [
         ("", "cannot open: line 1: the file is empty"),
         ("id,time\n", "cannot open: line 1: not a valid XES file"),
@@ -126,7 +128,7 @@ fn what_is_no_log_is_refused_when_it_is_opened() {
 }
 
 #[test]
-fn events_of_a_log_have_ids_of_their_content() {
+fn log_events_get_ids_derived_from_their_content() {
     let ids = |text: &str| -> Vec<String> {
         let rows = read_all(text, Format::Xes, &Mapping::default());
         rows.iter()
@@ -230,7 +232,7 @@ const OCEL: &str = r#"{"events": [
 "objects": [{"id": "a", "type": "order"}, {"id": "b", "type": "order"}]}"#;
 
 #[test]
-fn an_event_of_several_cases_is_a_signal_of_each() {
+fn an_event_shared_by_several_cases_yields_one_signal_per_case() {
     let utc = mapping("time_zone = \"UTC\"\ncustomer = [\"order=case:concept:name\"]");
     let found = read(OCEL, Format::Ocel, &utc);
     let expected = [
@@ -238,25 +240,30 @@ fn an_event_of_several_cases_is_a_signal_of_each() {
         "2/2 import/ pay order=b 2026-01-01T00:00:00Z {\"identity:id\":\"e1\"}",
     ];
     assert_eq!(found, expected);
+
     for id in ["", "id = \"identity:id\"\n"] {
         let rows = read_all(OCEL, Format::Ocel, &mapping(&format!("{id}time_zone = \"UTC\"")));
         let ids: Vec<_> = rows.iter().map(|row| row.split(' ').nth(1)).collect();
         assert!(ids[0] != ids[1] && ids.len() == 2, "{rows:?}");
     }
+
     let mut reader = Reader::from_bytes(OCEL.into(), Format::Ocel, &utc).expect("it opens");
     while reader.next_row().expect("it reads").is_some() {}
     assert!(reader.notes()[0].ends_with("not in the file: 1"), "{:?}", reader.notes());
     assert_eq!((reader.bytes_read(), reader.size()), (OCEL.len() as u64, Some(OCEL.len() as u64)));
+
     let local = read(OCEL, Format::Ocel, &Mapping::default());
     assert!(
         local[0].contains("time:timestamp: \"2026-01-01T00:00:00\" has no offset"),
         "{local:?}"
     );
+
     let typed = mapping("object_type = \"a\"");
     assert_eq!(
         read(XES, Format::Xes, &typed),
         ["cannot open: --object-type applies only to ocel; other formats have no objects"]
     );
+
     let two = OCEL.replacen("\"order\"", "\"car\"", 1);
     let found = read(two, Format::Ocel, &Mapping::default());
     assert_eq!(
@@ -269,7 +276,7 @@ fn an_event_of_several_cases_is_a_signal_of_each() {
 }
 
 #[test]
-fn names_that_leave_the_format_open_are_settled_by_what_is_in_the_file() {
+fn the_format_is_detected_from_the_content_when_the_file_name_is_ambiguous() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let event = r#"{"specversion":"1.0","id":"1","source":"web","type":"t","subject":"a"}"#;
     let cases = [
@@ -298,9 +305,10 @@ fn names_that_leave_the_format_open_are_settled_by_what_is_in_the_file() {
 }
 
 #[test]
-fn a_table_that_was_written_is_read_again_with_the_same_texts() {
+fn special_characters_survive_writing_and_reading_a_csv_log() {
     use sojourn_paths::read::{Attribute, Case, Event, Kind};
     use sojourn_paths::write;
+
     let pieces = ["", "=", "+", "-", "@", "\"", "'", ",", ";", "\n", "1", "a", " ", "\\N", "é"];
     let mut events = Vec::new();
     for one in pieces {
@@ -315,6 +323,7 @@ fn a_table_that_was_written_is_read_again_with_the_same_texts() {
             }
         }
     }
+
     let mut outline = write::Outline::new(write::Format::Csv);
     events.iter().for_each(|event| outline.see(event));
     let mut log = write::Writer::new(Vec::new(), outline).expect("memory can be written");
@@ -322,10 +331,12 @@ fn a_table_that_was_written_is_read_again_with_the_same_texts() {
         log.write(event).expect("it was seen");
     }
     let bytes = log.finish().expect("memory can be written");
+
     let mut mapping = mapping(
         "type = \"concept:name\"\ntime = \"time:timestamp\"\ncustomer = [\"case=case:concept:name\"]",
     );
-    (mapping.keep_types, mapping.without_ids) = (true, true);
+    mapping.keep_types = true;
+    mapping.without_ids = true;
     let mut reader = Reader::from_bytes(bytes, Format::Csv, &mapping).expect("it opens");
     for event in &events {
         let row = reader.next_row().expect("it reads").expect("there is one for each");

@@ -45,7 +45,7 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
 }
 
 #[test]
-fn what_spreadsheets_put_around_a_table_is_passed_over() {
+fn extra_spreadsheet_rows_around_a_table_are_skipped() {
     let rows = TWO.replace("20000", "Malmö");
     let moved = |lines: u64| -> Vec<String> {
         let at = |row: &str, number: u64| format!("{number}/{}{}", number + 1 + lines, &row[3..]);
@@ -74,7 +74,7 @@ fn what_spreadsheets_put_around_a_table_is_passed_over() {
 }
 
 #[test]
-fn columns_of_one_name_are_refused_where_one_would_be_lost() {
+fn duplicate_column_names_are_refused_if_a_value_would_be_lost() {
     let csv = "id,time,app,act,note,note\ne1,2026-01-01T00:00:00Z,1,A,x,y\n";
     let found = read_all(csv, Format::Csv, &mapping(CSV));
     assert!(
@@ -88,7 +88,7 @@ fn columns_of_one_name_are_refused_where_one_would_be_lost() {
 }
 
 #[test]
-fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
+fn common_time_formats_are_parsed_and_ambiguous_ones_are_rejected() {
     let read = |time: &str, more: &str| {
         let mapping = mapping(&format!("{CSV}{more}"));
         let csv = format!("id,time,app,act\ne1,\"{time}\",1,A\n");
@@ -98,6 +98,7 @@ fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
     let month = "time_zone = \"UTC\"\ndate_order = \"month\"";
     let utc = "time_zone = \"UTC\"";
     let pacific = "time_zone = \"America/Los_Angeles\"";
+
     for (time, more, expected) in [
         ("05/03/2026 09:30", day, "2026-03-05T09:30:00Z"),
         ("05/03/2026 09:30", month, "2026-05-03T09:30:00Z"),
@@ -130,6 +131,7 @@ fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
         let found = read(time, more);
         assert!(found.contains(&format!(" {expected} ")), "{time}: {found}");
     }
+
     for (time, more, expected) in [
         ("05/03/2026 09:30", utc, "use --date-order day or --date-order month"),
         ("25/03/2026 09:30", utc, "starts with the day; use --date-order day"),
@@ -174,6 +176,7 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
         format!("[{}]", events.each_ref().map(pretty).join(",\r\n")),
         events.each_ref().map(pretty).join("\n"),
     ];
+
     for text in cases {
         for bytes in
             [text.clone().into_bytes(), utf16(&format!("\u{feff}{text}"), u16::to_le_bytes)]
@@ -183,6 +186,7 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
             assert_eq!(rows, expected, "{text}");
         }
     }
+
     let cut = format!("[{},", events[0]);
     let found = read_all(cut, Format::Cloudevents, &Mapping::default());
     assert_eq!(
@@ -192,16 +196,17 @@ fn cloudevents_are_read_in_every_form_that_the_standard_allows() {
 }
 
 #[test]
-fn columns_of_numbers_are_numbers_and_never_others() {
+fn common_number_formats_are_parsed_and_ambiguous_ones_are_rejected() {
     let read = |cell: &str, comma: Option<bool>, separator: char| {
         let comma = comma.map_or(String::new(), |comma| format!("decimal_comma = {comma}"));
         let mapping = mapping(&format!("{CSV}data = [\"sum:number\"]\n{comma}"));
-        let csv = format!("id,time,app,act,Sum\ne1,2026-01-01T00:00:00Z,1,A,\"{cell}\"\n");
-        let csv = csv.replacen(',', &separator.to_string(), 8);
+        let csv = format!("id,time,app,act,Sum\ne1,2026-01-01T00:00:00Z,1,A,\"{cell}\"\n")
+            .replacen(',', &separator.to_string(), 8);
         read_all(csv, Format::Csv, &mapping).remove(0)
     };
     let point = Some(false);
     let comma = Some(true);
+
     for (cell, decimals, expected) in [
         ("20000", None, "20000"),
         ("-007.50", None, "-7.50"),
@@ -222,6 +227,7 @@ fn columns_of_numbers_are_numbers_and_never_others() {
         let data = format!(r#"{{"sum":{expected}}}"#);
         assert!(found.ends_with(&data), "{cell}: {found}");
     }
+
     for (cell, decimals, separator, expected) in [
         ("12,50", None, ',', "use --decimal-comma"),
         ("1,234", None, ',', "--decimal-comma=false"),
@@ -242,7 +248,7 @@ fn columns_of_numbers_are_numbers_and_never_others() {
 }
 
 #[test]
-fn a_column_of_times_is_written_as_the_standard_has_it() {
+fn a_time_column_is_normalised_to_iso_8601() {
     let mapping = mapping(&format!(
         "{CSV}data = [\"due:time\", \"nr:text\"]\ntime_zone = \"Europe/Oslo\"\ndate_order = \"day\""
     ));
@@ -292,7 +298,7 @@ fn text_that_is_neither_utf_8_nor_western_is_refused_until_its_encoding_is_named
 }
 
 #[test]
-fn events_of_several_sources_stay_apart_under_one_name() {
+fn events_from_different_sources_keep_distinct_ids_when_the_source_is_overridden() {
     let event = |source: &str, id: &str| {
         format!(
             r#"{{"specversion":"1.0","id":"{id}","source":"{source}","type":"t","subject":"a"}}{}"#,
@@ -316,7 +322,7 @@ fn events_of_several_sources_stay_apart_under_one_name() {
 }
 
 #[test]
-fn types_are_names_that_journeys_can_write() {
+fn activity_names_are_converted_to_valid_signal_types() {
     let rows = ["Créer l'amende", "send (2)", "Send 2", "send 2", "отправить", "customer.created"];
     let rows: String =
         rows.iter().map(|kind| format!("e1,2026-01-01T00:00:00Z,1,{kind}\n")).collect();
@@ -343,7 +349,7 @@ fn types_are_names_that_journeys_can_write() {
 }
 
 #[test]
-fn cells_are_read_as_databases_and_spreadsheets_mean_them() {
+fn database_and_spreadsheet_escapes_in_cells_are_decoded() {
     let read = |app: &str, note: &str, more: &str| {
         let csv = format!("id,time,app,act,note\ne1,2026-01-01T00:00:00Z,{app},A,{note}\n");
         read_all(csv, Format::Csv, &mapping(&format!("{CSV}{more}"))).remove(0)

@@ -77,7 +77,7 @@ fn a_merged_range_is_not_expanded_beyond_the_table() {
 }
 
 #[test]
-fn an_error_is_a_missing_value_that_is_reported() {
+fn an_error_cell_is_reported_and_treated_as_missing() {
     let (found, notes) = read(workbook("user,x / a,=#DIV/0! / =#N/A,1 / =#N/A,=#N/A", &[]));
     assert_eq!(found, ["a", "column user: it has the error #N/A, expected a value"]);
     assert!(notes.contains("B2 (#DIV/0!), A3 (#N/A), A4"), "{notes}");
@@ -136,7 +136,7 @@ fn merged_cells_errors_and_formulas_do_not_hide_opt_outs() {
 }
 
 #[test]
-fn an_error_does_not_hide_a_column_that_only_its_values_show_to_be_consent() {
+fn an_error_cell_does_not_prevent_detecting_a_consent_column_by_its_values() {
     for (heading, yes, no) in [("SMS", "yes", "no"), ("List", "subscribed", "never subscribed")] {
         let table = format!(
             "Email,Phone,{heading} / a@example.org,+4915112345671,{yes} / b@example.org,+4915112345672,{no} / \

@@ -56,8 +56,10 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
             "it is an OpenDocument (.ods) or binary (.xlsb) workbook; save it as .xlsx or CSV",
         ));
     }
+
     let chosen = choose(&names, &mut unpacker.options.sheet)?;
     unpacker.contents.entry = chosen.first().cloned();
+
     Ok(unpacker.limit.apply(pipe::spawn(WHAT, move |out| {
         for name in &chosen {
             let wrong = |cause: &dyn std::fmt::Display| damaged(WHAT, format!("{name}: {cause}"));
@@ -65,6 +67,7 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
             if archive.by_index_raw(index).map_err(|e| wrong(&e))?.encrypted() {
                 return Err(invalid("the archive is password-protected; extract it first"));
             }
+
             let mut entry = BufReader::new(archive.by_index(index).map_err(|e| wrong(&e))?);
             let is_part = chosen.len() > 1;
             let copied = if is_part && entry.fill_buf()?.starts_with(GZIP) {

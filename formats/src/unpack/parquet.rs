@@ -53,6 +53,7 @@ fn convert(
             "it is compressed with Brotli or LZO, which are not supported; export it with Snappy, gzip, LZ4 or Zstandard",
         ));
     }
+
     let declared = file.metadata().file_metadata().schema_descr_ptr();
     let readable = readable::schema(&declared.root_schema_ptr())?;
     let leaves = declared.columns();
@@ -62,6 +63,7 @@ fn convert(
         file = SerializedFileReader::new_with_options(checked()?, options.build())
             .map_err(|e| damaged(WHAT, e))?;
     }
+
     // The library builds a whole list before returning its row, and a tiny file can describe a huge
     // one.
     if let Some(list) = leaves.iter().find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0) {
@@ -71,12 +73,14 @@ fn convert(
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
+
     let schema = declared.root_schema();
     let mut columns = Vec::new();
     describe(schema, "", &mut columns);
     let (mut cells, types): (Vec<String>, Vec<Form>) = columns.into_iter().unzip();
     forms.get_or_init(|| types);
     table::write_row(out, &cells, 0)?;
+
     for row in file.get_row_iter(None).map_err(|e| damaged(WHAT, e))? {
         cells.clear();
         flatten(schema, Some(&row.map_err(|e| damaged(WHAT, e))?), &mut cells);
@@ -166,6 +170,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
         TimeUnit::MICROS => 1_000,
         TimeUnit::NANOS => 1,
     };
+
     let text = match (field, logical) {
         (Field::Null, _) => None,
         (Field::Str(text), _) => Some(text.clone()),
@@ -210,6 +215,7 @@ fn json(field: &Field, column: Option<&Type>) -> Value {
     fn child(column: Option<&Type>, index: usize) -> Option<&Type> {
         children(column?).get(index).map(|child| &**child)
     }
+
     match field {
         Field::Null => Value::Null,
         Field::Group(row) => row

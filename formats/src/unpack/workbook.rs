@@ -45,9 +45,11 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
             first.clone()
         }
     };
+
     unpacker.contents.is_table = true;
     unpacker.contents.is_workbook = true;
     unpacker.contents.sheets = visible;
+
     let sheet = Sheet {
         workbook,
         name: sheet,
@@ -105,6 +107,7 @@ impl Sheet {
         let uncalculated = self.uncalculated_columns()?;
         let mut cells =
             self.workbook.worksheet_cells_reader(&self.name).map_err(|e| damaged(WHAT, e))?;
+
         let mut row: Vec<String> = Vec::new();
         let mut current = 0;
         let mut width = 0;
@@ -119,6 +122,7 @@ impl Sheet {
             width = row.len().max(width);
             table::write_row(out, row, width)
         };
+
         while let Some(cell) =
             cells.next_cell_with_formula_metadata().map_err(|e| damaged(WHAT, e))?
         {
@@ -134,17 +138,21 @@ impl Sheet {
             if text.is_empty() {
                 continue;
             }
+
             let column = column as usize;
             if number < current || number >= ROWS || column >= COLUMNS {
                 return Err(damaged(WHAT, "a cell is out of place"));
             }
             note_unavailable(&self.notes, cell.pos, &text);
+
             if number > current {
                 write(out, current, &mut row)?;
                 out.write_all(&b"\n".repeat((number - current - 1) as usize))?;
                 row.clear();
-                (current, bytes) = (number, 0);
+                current = number;
+                bytes = 0;
             }
+
             bytes += text.len();
             if bytes > ROW_BYTES {
                 return Err(row_too_long(number));
@@ -154,6 +162,7 @@ impl Sheet {
             }
             row[column] = text;
         }
+
         if row.is_empty() {
             return Ok(());
         }
@@ -162,11 +171,10 @@ impl Sheet {
 
     fn merged_cells(&mut self) -> io::Result<MergedCells> {
         let ranges = if self.survey.has_merged_cells {
-            self.workbook.merge_cells_by_sheet_name(&self.name)
+            self.workbook.merge_cells_by_sheet_name(&self.name).map_err(|e| damaged(WHAT, e))?
         } else {
-            Ok(Vec::new())
+            Vec::new()
         };
-        let ranges = ranges.map_err(|e| damaged(WHAT, e))?;
         Ok(MergedCells::new(ranges, self.notes.clone()))
     }
 

@@ -168,6 +168,7 @@ impl Estimate {
         // Whether this part has shared strings or defined names, whose text calamine keeps in
         // memory.
         let mut keeps_text = false;
+
         loop {
             buffer.clear();
             if value_depth.is_none() {
@@ -179,6 +180,7 @@ impl Estimate {
             if length == before {
                 return Err(too_large("it has a cell or other value of more than 4 MiB"));
             }
+
             match &event {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => {
                     let local = tag.local_name().into_inner();
@@ -215,12 +217,14 @@ impl Estimate {
                 }
                 Err(_) => return Ok(()),
             }
+
             if self.memory > self.allowed {
                 return Err(too_large(format_args!(
                     "its strings, styles, names and merged cells need more than {} MiB of memory",
                     self.allowed >> 20
                 )));
             }
+
             self.read += length;
             if self.read >= checked + CHECK_EVERY_BYTES {
                 checked = self.read;
@@ -282,6 +286,7 @@ impl Estimate {
             _ if part == "theme1.xml" => ITEM_BYTES,
             _ => 0,
         };
+
         if self.styles > STYLES {
             return Err(too_large(format_args!("it has more than {STYLES} cell styles")));
         }

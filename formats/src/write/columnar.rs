@@ -92,6 +92,7 @@ impl<W: Write + Send> Parquet<W> {
 
     fn write_row_group(&mut self) -> Result<(), ParquetError> {
         use std::mem::take;
+
         let mut group = self.file.next_row_group()?;
         for buffer in &mut self.buffers {
             let Some(mut column) = group.next_column()? else {
@@ -119,6 +120,7 @@ impl<W: Write + Send> Parquet<W> {
             }?;
             column.close()?;
         }
+
         group.close()?;
         self.bytes = 0;
         Ok(())

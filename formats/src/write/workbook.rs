@@ -62,6 +62,7 @@ impl<W: Write + Send> Xlsx<W> {
         if self.row == SHEET_ROWS {
             self.add_sheet(columns).map_err(io::Error::other)?;
         }
+
         let sheet = self.book.worksheet_from_index(self.sheets - 1).map_err(io::Error::other)?;
         let line = self.row;
         for (cell, at) in row.iter().zip(0..u16::MAX) {
@@ -87,6 +88,7 @@ impl<W: Write + Send> Xlsx<W> {
             };
             written.map_err(io::Error::other)?;
         }
+
         self.row += 1;
         Ok(())
     }

@@ -162,7 +162,7 @@ fn the_layers_of_the_engine_import_none_above_them() {
 }
 
 #[test]
-fn arrows_only_go_down() {
+fn crates_depend_only_on_lower_layers() {
     let metadata = metadata();
     let packages = packages(&metadata);
     let known: Vec<&str> = packages.keys().copied().collect();
@@ -180,7 +180,7 @@ fn arrows_only_go_down() {
 }
 
 #[test]
-fn an_arrow_that_goes_up_or_across_is_found() {
+fn an_upward_or_sideways_dependency_is_detected() {
     let found = wrong([
         ("sojourn-journey", "sojourn-proto"),
         ("sojourn-cluster", "sojourn-journey"),
@@ -207,7 +207,7 @@ fn an_arrow_that_goes_up_or_across_is_found() {
 }
 
 #[test]
-fn the_rules_cannot_touch_the_world() {
+fn the_journey_crate_has_no_access_to_io_or_clocks() {
     let metadata = metadata();
     let packages = packages(&metadata);
     let used: BTreeSet<&str> = packages["sojourn-journey"]
@@ -218,6 +218,7 @@ fn the_rules_cannot_touch_the_world() {
         .collect();
     let strange: Vec<&&str> = used.iter().filter(|d| !PURE.contains(d)).collect();
     assert!(strange.is_empty(), "`journey` is pure, and these are not known to be: {strange:?}");
+
     // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the
     // environment.
     let lint = crate::read("journey/clippy.toml");

@@ -47,6 +47,7 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
         parts,
         notes,
     } = receipt;
+
     out.bytes(1, signal_id.as_bytes());
     out.bytes(2, source.as_bytes());
     if let Some(customer) = customer {
@@ -65,6 +66,7 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
     out.varint(9, u64::from(*duplicate));
     out.varint(10, u64::from(*content_differs));
     out.varint(11, u64::from(*time_ahead));
+
     for part in parts {
         out.nested(12, |out| write_part(out, part));
     }
@@ -128,6 +130,7 @@ mod tests {
                 notes: vec!["a note".into(), String::new()],
             })
         });
+
         let results = receipts.chain([
             item_result::Result::Receipt(Receipt::default()),
             item_result::Result::Error(ItemError::default()),
@@ -137,6 +140,7 @@ mod tests {
             result: Some(ItemResult { result: Some(result) }),
         });
         let response = StreamResponse { acks: acks.collect() };
+
         let written = Vec::from_iter(response.acks.iter().flat_map(encode_ack));
         assert_eq!(written, response.encode_to_vec());
     }

@@ -83,7 +83,8 @@ impl Writer {
         let mut length = self.0.len() - start;
         while length >= 0x80 {
             self.0.insert(place, length as u8 | 0x80);
-            (place, length) = (place + 1, length >> 7);
+            place += 1;
+            length >>= 7;
         }
         self.0[place] = length as u8;
     }

@@ -70,8 +70,8 @@ impl Client {
         let responses = tokio::time::timeout(self.deadline, start)
             .await
             .map_err(|_| Error::new(Code::Deadline, "the server did not respond in time"))?
-            .map_err(|status| self.failed(node, &status))?;
-        let responses = responses.into_inner();
+            .map_err(|status| self.failed(node, &status))?
+            .into_inner();
         Ok(responses.map(|next| next.map_err(|status| Error::of_status(&status))).boxed())
     }
 }

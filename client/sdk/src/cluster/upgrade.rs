@@ -157,8 +157,10 @@ fn report(status: &v1::ClusterStatus, verified: Option<&v1::VerifyResponse>) -> 
     let change = status.change.as_ref().filter(|change| {
         matches!(change.state(), v1::ChangeState::Running | v1::ChangeState::Paused)
     });
+
     let target_level = status.nodes.iter().map(supported_level).fold(NEWEST_LEVEL, u32::max);
     let level = feature_level(status);
+
     UpgradeReport {
         level,
         target_level,

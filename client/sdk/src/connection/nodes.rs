@@ -101,6 +101,7 @@ impl Nodes {
                 }
             })
             .collect();
+
         let mut failed = Vec::new();
         while let Some(connected) = connecting.next().await {
             match connected {
@@ -179,6 +180,7 @@ impl Nodes {
         };
         let usable =
             |inner: &Inner, address: &Address| !avoid.contains(address) && !rests(inner, address);
+
         if let Some(owner) = hash.and_then(|h| view.owner(h))
             && usable(&inner, owner)
         {
@@ -187,6 +189,7 @@ impl Nodes {
         if usable(&inner, &inner.home) {
             return inner.home.clone();
         }
+
         let others: Vec<&Address> = self.seeds.iter().chain(view.all()).collect();
         if let Some(other) = others.iter().find(|a| usable(&inner, a)) {
             let other = (*other).clone();
@@ -196,6 +199,7 @@ impl Nodes {
             }
             return other;
         }
+
         // Every node is backing off. Of those not avoided, pick the one whose backoff ends first.
         let rested = |a: &&&Address| inner.resting.get(**a).map(|(until, _)| *until);
         others
@@ -272,30 +276,34 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_is_asked_then_home_then_one_that_did_not_fail() {
+    fn picking_prefers_the_owner_then_the_default_node_then_any_healthy_node() {
         let (nodes, _view) = two();
         let [s1, s2, n1, n2] = ["s1:1", "s2:1", "n1:1", "n2:1"].map(address);
         let pick = |hash, avoid: Option<&Address>| {
             let avoid: Vec<Address> = avoid.into_iter().cloned().collect();
             nodes.pick(hash, &avoid)
         };
+
         assert_eq!(pick(None, None), s1);
         assert_eq!((pick(Some(0), None), pick(Some(u64::MAX), None)), (n1.clone(), n2.clone()));
         assert_eq!(pick(Some(0), Some(&n1)), s1, "an avoided owner is passed over");
         assert_eq!(pick(None, Some(&s1)), s2);
         assert_eq!(pick(None, None), s1, "home stays home when it is avoided once");
+
         let asked = [s1.clone(), n1.clone(), s2.clone()];
         assert_eq!(nodes.pick(None, &asked), n2, "each is asked once before one is asked twice");
         assert!(
             nodes.has_others(&asked)
                 && !nodes.has_others(&[&asked[..], std::slice::from_ref(&n2)].concat())
         );
+
         nodes.failed(&n1);
         assert_eq!(pick(Some(0), None), s1);
         nodes.failed(&s1);
         assert_eq!((pick(Some(0), None), pick(None, None)), (s2.clone(), s2.clone()));
         nodes.worked(&s1);
         assert_eq!(pick(None, None), s2, "the new home is kept");
+
         for address in [&s1, &s2, &n1, &n2] {
             nodes.failed(address);
         }
@@ -303,7 +311,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_is_named_no_more_is_let_go() {
+    async fn a_node_that_leaves_the_topology_is_forgotten() {
         let (nodes, view) = two();
         let n1 = address("n1:1");
         for address in nodes.all() {
@@ -319,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_have_one_form() {
+    fn addresses_are_normalised() {
         for text in ["http://h:1", "h:1", " h:1 ", "http://h:1/"] {
             assert_eq!(&*address(text), "http://h:1", "{text:?}");
         }

@@ -114,14 +114,17 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
         doubtful: HashMap::new(),
         checks: FuturesUnordered::new(),
     };
+
     let mut failures = 0_u32;
     let mut avoid: Vec<Address> = Vec::new();
+
     loop {
         // Hold no strong reference while waiting, so that this task does not keep the connections
         // alive.
         let Some((address, channel)) = watcher.nodes.upgrade().map(|n| n.ask(None, &avoid)) else {
             return;
         };
+
         let ended = watcher.listen(channel, &mut failures).await;
         let waits_long = match (ended, watcher.nodes.upgrade()) {
             (Ended::Closed, _) | (_, None) => return,
@@ -129,6 +132,7 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
             (Ended::Denied(error), Some(nodes)) => !nodes.transport().may_recover(&error),
             (Ended::Lost, Some(_)) => false,
         };
+
         let rest = if waits_long { LATER } else { pause(failures, None) };
         failures = failures.saturating_add(1);
         avoid = vec![address];
@@ -187,6 +191,7 @@ impl Watcher {
     async fn listen(&mut self, channel: Channel, failures: &mut u32) -> Ended {
         let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
         tokio::pin!(lost);
+
         let mut client = ClusterClient::new(channel)
             .max_decoding_message_size(crate::signals::sender::DECODE_MAX);
         let beginning =
@@ -200,6 +205,7 @@ impl Watcher {
             Ok(Err(status)) => return Ended::by(&status),
             Err(_) => return Ended::Lost,
         };
+
         loop {
             let answer = tokio::select! {
                 () = self.view.closed() => return Ended::Closed,
@@ -210,6 +216,7 @@ impl Watcher {
                     continue;
                 }
             };
+
             let topology = match answer {
                 Ok(Some(topology)) => topology,
                 Err(status) => return Ended::by(&status),
@@ -219,6 +226,7 @@ impl Watcher {
             if *cluster != topology.cluster {
                 return Ended::Lost;
             }
+
             *failures = 0;
             self.topology = topology;
             let named: HashSet<Named> = self.advertised().nodes.into_iter().collect();
@@ -229,6 +237,7 @@ impl Watcher {
                     self.check(named, Duration::ZERO);
                 }
             }
+
             self.publish();
         }
     }
@@ -314,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn the_high_bits_of_a_hash_say_who_owns_it() {
+    fn the_high_bits_of_a_hash_select_the_owner() {
         let view = View::of_wire(&topology(4, &[1, 2, 0, 9]));
         let cases = [
             (0, Some("http://10.0.0.1:7410")),
@@ -345,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_owners_that_does_not_fit_is_not_used() {
+    fn owners_are_ignored_when_the_shard_count_is_inconsistent() {
         for (shards, owners) in [(4, &[1, 2][..]), (3, &[1, 2, 1]), (0, &[])] {
             let view = View::of_wire(&topology(shards, owners));
             assert_eq!((view.shards(), view.owner(7)), (0, None), "{shards}");
@@ -354,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn customers_are_placed_as_the_vectors_say() {
+    fn customer_hashes_match_the_test_vectors() {
         let vectors = include_str!("../../../../proto/vectors/customer-hash.json");
         let vectors: serde_json::Value = serde_json::from_str(vectors).expect("it is json");
         let mut seen = 0;

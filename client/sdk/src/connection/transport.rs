@@ -143,6 +143,7 @@ impl Transport {
             .iter()
             .map(|server| Target::parse(server))
             .collect::<Result<Vec<Target>, Error>>()?;
+
         let reach = if targets.iter().any(|t| matches!(t, Target::Socket(_))) {
             Reach::Socket
         } else if targets.iter().any(|t| matches!(t, Target::Tls(_))) {
@@ -154,6 +155,7 @@ impl Transport {
             let text = "a unix: address cannot be combined with other servers";
             return Err(Error::new(Code::Invalid, text));
         }
+
         let token = match token {
             // The socket must keep working when the token in the environment has expired.
             TokenSetting::Discover if reach == Reach::Socket => None,
@@ -165,12 +167,14 @@ impl Transport {
             allows_plain: variable("SOJOURN_ALLOW_PLAIN").is_some_and(|value| value == "1"),
             reach,
         };
+
         if reach == Reach::Tls {
             transport.tls.config().map_err(|why| Error::new(Code::Invalid, why))?;
         }
         if transport.token.is_some() {
             transport.require_private(servers)?;
         }
+
         Ok(transport)
     }
 
@@ -313,7 +317,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tls_and_this_machine_are_private() {
+    fn only_tls_and_local_addresses_count_as_private() {
         let cases = [
             ("http://127.0.0.1:7410", true),
             ("http://127.8.9.1:7410", true),

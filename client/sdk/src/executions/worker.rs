@@ -88,6 +88,7 @@ impl Worker {
                 running.join_next().await;
             }
             while running.try_join_next().is_some() {}
+
             // Never cancel a poll to ask for more: calls in the dropped response would wait until
             // their leases expire.
             match self.take(self.capacity - running.len()).await {

@@ -15,7 +15,8 @@ impl Client {
     /// use sojourn_sdk::wire::{ExportSelection, ExportTable};
     ///
     /// let table = ExportTable::Visits.into();
-    /// let export = client.start_export(ExportSelection { table, ..Default::default() }, None).await?;
+    /// let selection = ExportSelection { table, ..Default::default() };
+    /// let export = client.start_export(selection, None).await?;
     /// let mut pages = std::pin::pin!(client.export_pages(export.cursor));
     /// while let Some(page) = pages.try_next().await? {
     ///     println!("{} rows, {:.0}% done", page.rows.len(), page.progress * 100.0);

@@ -83,6 +83,7 @@ impl Client {
         if audience.is_some() {
             self.require_feature(Feature::Audiences, "filter by audience").await?;
         }
+
         let (definition, definition_text) = match paths {
             Paths::All => ("", ""),
             Paths::Of(name) => (name, ""),
@@ -105,6 +106,7 @@ impl Client {
             messages,
             ..Default::default()
         };
+
         let answer = self.call_patiently(rpc::paths::Report, request).await?;
         if answer.journey != journey {
             let text =

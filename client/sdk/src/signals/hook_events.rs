@@ -34,6 +34,7 @@ impl Client {
     ) -> Result<v1::ReplayHookEventsResponse, Error> {
         let mut total = v1::ReplayHookEventsResponse::default();
         let mut next = Some(0);
+
         while let Some(after) = next {
             let request = v1::ReplayHookEventsRequest {
                 workspace: self.workspace.to_string(),
@@ -43,6 +44,7 @@ impl Client {
                 actor: actor.to_owned(),
             };
             let page = self.call_patiently(rpc::hookevents::Replay, request).await?;
+
             total.delivered += page.delivered;
             total.skipped += page.skipped;
             total.failed += page.failed;
@@ -56,8 +58,10 @@ impl Client {
                     total.reasons.push(reason);
                 }
             }
+
             next = page.next;
         }
+
         Ok(total)
     }
 

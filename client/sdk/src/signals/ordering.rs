@@ -55,7 +55,8 @@ impl Ordering {
     /// Returns the cached settings, and whether the caller should refresh them. Only one caller per
     /// [`REFRESH`] period is told to.
     fn get(&self, workspace: &Arc<str>) -> (Linking, bool) {
-        let (mut all, now) = (self.lock(), Instant::now());
+        let mut all = self.lock();
+        let now = Instant::now();
         let known = all.get(workspace);
         let linking = known.map_or(Linking::Unknown, |known| known.linking.clone());
         let is_stale = known.is_none_or(|known| now >= known.asked + REFRESH);
@@ -76,12 +77,14 @@ impl Client {
         if signal.identifiers.len() < 2 {
             return Vec::new();
         }
+
         let (linking, is_stale) = self.ordering.get(&self.workspace);
         if is_stale {
             let client = self.clone();
             // If the fetch fails, a later signal triggers another.
             tokio::spawn(async move { drop(client.identity().await) });
         }
+
         let sent = || {
             signal
                 .identifiers
@@ -97,6 +100,7 @@ impl Client {
                 route.map_or_else(Vec::new, |route| route.identifiers)
             }
         };
+
         let place = |i: &Identifier| topology::place(&self.workspace, &i.name, &i.value);
         counted.iter().filter_map(place).collect()
     }

@@ -38,9 +38,11 @@ pub(crate) async fn run(
     let mut usable: Vec<LinkId> = Vec::new();
     let mut open = true;
     let mut batch = Vec::new();
+
     while open || !queue.is_idle() {
         let now = Instant::now();
         queue.tick(now);
+
         let needed = queue.wants_connection();
         if needed {
             links.want(&nodes, &wanted, now);
@@ -50,11 +52,13 @@ pub(crate) async fn run(
                 links.send(*link, request);
             }
         }
+
         let room = if open { queue.room() } else { 0 };
         // Once all clients are dropped, nothing signals that a caller has stopped waiting, so poll.
         let look = (!open).then(|| now + LOOK_EVERY);
         let reopen = links.wake(&wanted).filter(|_| needed);
         let wake = queue.wake().into_iter().chain(look).chain(reopen).min();
+
         let mut changed = false;
         tokio::select! {
             biased;
@@ -88,6 +92,7 @@ pub(crate) async fn run(
             },
             () = sleep_until(wake), if wake.is_some() => {}
         }
+
         if changed {
             let_go(&nodes, &view, &mut links, &queue);
             wanted = addresses(&nodes, &view, &links);

@@ -73,7 +73,12 @@ pub(super) fn interval(bytes: &[u8]) -> Option<String> {
         return None;
     };
     let [months, days, millis] = [months, days, millis].map(|n| i64::from(u32::from_le_bytes(*n)));
-    let span = jiff::Span::new().try_months(months).ok()?.try_days(days).ok()?;
-    let span = span.hours(millis / 3_600_000).minutes(millis / 60_000 % 60);
+    let span = jiff::Span::new()
+        .try_months(months)
+        .ok()?
+        .try_days(days)
+        .ok()?
+        .hours(millis / 3_600_000)
+        .minutes(millis / 60_000 % 60);
     Some(span.milliseconds(millis % 60_000).to_string())
 }

@@ -153,6 +153,7 @@ impl<R: Read> Thrift<R> {
             if ids.len() > STRUCT_DEPTH || known_type(ids).is_some_and(|known| known != kind) {
                 return Err(INVALID);
             }
+
             match kind {
                 I32 if *ids == [5] => element.children = self.count(ELEMENTS)?,
                 BINARY => {
@@ -169,6 +170,7 @@ impl<R: Read> Thrift<R> {
                 STRUCT => self.read_struct(ids, element)?,
                 _ => return Err(INVALID),
             }
+
             ids.pop();
             last = id;
         }

@@ -68,6 +68,7 @@ fn a_workbook_is_refused_before_it_becomes_large_in_memory() {
         ("x/sharedStrings.xml", "<si><t></a></b>".to_owned(), "</a>"),
         ("x/cells.png", "<a>".repeat(300), "nested too deeply"),
     ];
+
     for (part, xml, expected) in cases {
         let error = read(part, &xml).expect_err(expected);
         assert!(error.contains(expected), "{part}: {error}");

@@ -24,7 +24,10 @@ impl SocketPath {
     pub fn new(path: &Path) -> io::Result<SocketPath> {
         let is_long = path.as_os_str().len() > PATH_BYTES;
         #[cfg(target_os = "linux")]
-        if is_long && let (Some(directory), Some(name)) = (path.parent(), path.file_name()) {
+        if is_long
+            && let Some(directory) = path.parent()
+            && let Some(name) = path.file_name()
+        {
             use std::os::fd::AsRawFd as _;
             let directory = File::open(directory)?;
             let alias = format!("/proc/self/fd/{}", directory.as_raw_fd());

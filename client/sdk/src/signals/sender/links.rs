@@ -179,11 +179,13 @@ impl Link {
                 }
             },
         };
+
         self.hopeless = false;
         if let Event::Failed(error) | Event::Broke(Some(error)) = &mut event {
             self.hopeless = !worth_trying(error) && !self.transport.may_recover(error);
             *error = self.transport.explain(error.clone());
         }
+
         self.state = State::Down(Instant::now() + pause(self.failures, None));
         self.failures = self.failures.saturating_add(1);
         Poll::Ready(event)

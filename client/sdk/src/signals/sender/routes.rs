@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn straight_where_it_can_be_and_any_else() {
+    fn a_shard_uses_its_owners_link_or_else_any_open_link() {
         // The owners, the open links, and the expected link for each quarter of the hashes.
         type Case<'a> = (&'a [u64], &'a [u64], [Option<LinkId>; 4]);
         let cases: [Case<'_>; 6] = [
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn the_avoided_is_taken_only_when_it_is_the_only_one() {
+    fn an_avoided_link_is_used_only_when_no_other_is_open() {
         let two = Routes::new(&view(&[1, 2]), &open(&[1, 2]));
         assert_eq!((two.link(0, Some(1)), two.link(0, Some(2))), (Some(2), Some(1)));
         let one = Routes::new(&view(&[1, 2]), &open(&[1]));

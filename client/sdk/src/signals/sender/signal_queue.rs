@@ -168,6 +168,7 @@ impl SignalQueue {
         if routes == self.routes {
             return;
         }
+
         let before = std::mem::replace(&mut self.routes, routes);
         let moved: Vec<u64> = self
             .entries
@@ -182,6 +183,7 @@ impl SignalQueue {
         for number in moved {
             self.make_ready(number);
         }
+
         let mut numbers: Vec<u64> = std::mem::take(&mut self.ready)
             .into_values()
             .flatten()
@@ -222,6 +224,7 @@ impl SignalQueue {
     pub fn add(&mut self, mut submit: Submit) {
         let number = self.next_number;
         self.next_number += 1;
+
         let customer = customer_hash(&submit.workspace, &submit.signal);
         let bytes = prost::Message::encoded_len(&submit.signal);
         submit.lanes.sort_unstable();
@@ -243,6 +246,7 @@ impl SignalQueue {
             last: None,
             _room: submit.room,
         };
+
         self.customers.join(entry.lanes(), number);
         let first = self.customers.is_first(entry.lanes(), number);
         self.entries.insert(number, entry);
@@ -255,6 +259,7 @@ impl SignalQueue {
     pub fn next(&mut self, link: LinkId, now: Instant) -> Option<v1::StreamRequest> {
         let ready = self.ready.get_mut(&link)?;
         let load = self.sent.entry(link).or_default();
+
         loop {
             let Reverse(number) = *ready.peek()?;
             let Some(entry) =
@@ -263,11 +268,13 @@ impl SignalQueue {
                 ready.pop();
                 continue;
             };
+
             if load.signals >= WINDOW
                 || (load.signals > 0 && load.bytes + entry.bytes > WINDOW_BYTES)
             {
                 return None;
             }
+
             ready.pop();
             entry.state = State::Sent(link, now);
             load.signals += 1;
@@ -299,6 +306,7 @@ impl SignalQueue {
         if !expected && !entry.maybe {
             return;
         }
+
         let error = match result {
             Some(v1::item_result::Result::Receipt(receipt)) => {
                 // A receipt from any link is final, even from one that had timed out.
@@ -316,6 +324,7 @@ impl SignalQueue {
             )
             .unknown(),
         };
+
         entry.maybe |= error.is_unknown();
         let maybe = entry.maybe;
         if error.is_retryable() {
@@ -417,6 +426,7 @@ impl SignalQueue {
                 self.make_ready(number);
             }
         }
+
         if self.look_at.is_some_and(|at| at <= now) {
             self.look_at = None;
             if self.routes.has_choice() {
@@ -425,6 +435,7 @@ impl SignalQueue {
             let under_way = self.sent.values().any(|load| load.signals > 0);
             self.look_at = under_way.then(|| now + TRY_LOOK);
         }
+
         while let Some(Reverse((due, number))) = self.deadlines.peek().copied() {
             let live = self.entries.get(&number).is_some_and(|e| e.deadline == due);
             if live && due > now {
@@ -451,6 +462,7 @@ impl SignalQueue {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
         };
+
         let sent = matches!(entry.state, State::Sent(..));
         if entry.reply.is_none() || !(entry.maybe || sent) {
             // Either the retries after an unknown outcome have run out, or no server has seen the
@@ -460,6 +472,7 @@ impl SignalQueue {
             self.finish(number, Err(error));
             return;
         }
+
         let error = entry.last.take().or_else(|| self.trouble.get()).map_or_else(
             || Error::new(Code::Deadline, "no response arrived in time"),
             |last| {
@@ -469,6 +482,7 @@ impl SignalQueue {
                 )
             },
         );
+
         entry.maybe = true;
         entry.deadline += GHOST;
         self.deadlines.push(Reverse((entry.deadline, number)));

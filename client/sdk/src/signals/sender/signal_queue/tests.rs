@@ -102,7 +102,7 @@ impl Fixture {
 }
 
 #[test]
-fn of_one_customer_one_signal_is_under_way_and_the_next_follows_its_answer() {
+fn a_customer_has_only_one_signal_in_flight_at_a_time() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
     let _second = fixture.add("ada", "2");
@@ -123,7 +123,7 @@ fn two_spellings_of_one_customer_do_not_overtake_each_other() {
 }
 
 #[test]
-fn an_overloaded_signal_goes_again_before_the_next_of_its_customer() {
+fn a_signal_rejected_for_overload_is_resent_before_the_customers_next() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     let _second = fixture.add("ada", "2");
@@ -138,7 +138,7 @@ fn an_overloaded_signal_goes_again_before_the_next_of_its_customer() {
 }
 
 #[test]
-fn the_pause_that_a_server_asks_for_is_kept() {
+fn a_retry_waits_for_the_delay_that_the_server_requested() {
     let asked = Duration::from_millis(700);
     for attempts in [0, 3, 30] {
         let length = pause(attempts, Some(asked));
@@ -148,7 +148,7 @@ fn the_pause_that_a_server_asks_for_is_kept() {
 }
 
 #[test]
-fn what_was_under_way_when_the_connection_broke_goes_again_in_the_old_order() {
+fn in_flight_signals_are_resent_in_order_after_a_connection_breaks() {
     let mut fixture = Fixture::new();
     let answers: Vec<_> =
         ["a", "b", "c"].iter().map(|customer| fixture.add(customer, customer)).collect();
@@ -160,7 +160,7 @@ fn what_was_under_way_when_the_connection_broke_goes_again_in_the_old_order() {
 }
 
 #[test]
-fn a_deadline_after_sending_is_unknown_and_the_signal_still_goes_before_its_follower() {
+fn a_timeout_after_sending_reports_an_unknown_outcome_and_preserves_order() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
     assert_eq!(fixture.ids(), ["1"]);
@@ -176,7 +176,7 @@ fn a_deadline_after_sending_is_unknown_and_the_signal_still_goes_before_its_foll
 }
 
 #[test]
-fn a_deadline_of_a_follower_says_nothing_of_what_goes_before_it() {
+fn a_queued_signals_timeout_fails_later_signals_but_not_earlier_ones() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
     let mut second = fixture.add_for("ada", "2", Duration::from_secs(1));
@@ -191,7 +191,7 @@ fn a_deadline_of_a_follower_says_nothing_of_what_goes_before_it() {
 }
 
 #[test]
-fn an_unknown_signal_is_asked_after_for_a_minute_and_then_let_go() {
+fn a_signal_with_an_unknown_outcome_is_retried_for_a_minute_then_dropped() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     fixture.send();
@@ -219,7 +219,7 @@ fn a_deadline_before_sending_is_an_error_and_the_signal_is_not_sent() {
 }
 
 #[test]
-fn codes_become_outcomes() {
+fn a_final_error_is_a_refusal_unless_an_attempt_may_have_succeeded() {
     use tonic::Code as C;
     // The earlier attempt's error, this attempt's error, and the caller's result.
     let cases = [
@@ -229,6 +229,7 @@ fn codes_become_outcomes() {
         (Some(C::DeadlineExceeded), C::InvalidArgument, "unknown"),
         (Some(C::ResourceExhausted), C::InvalidArgument, "refused"),
     ];
+
     for (before, code, expected) in cases {
         let mut fixture = Fixture::new();
         let mut answer = fixture.add("ada", "1");
@@ -238,6 +239,7 @@ fn codes_become_outcomes() {
             fixture.pass(PAUSE_MAX);
             sent = fixture.send();
         }
+
         fixture.error(sent[0].0, code);
         let found = match answer.try_recv() {
             Ok(Ok(Outcome::Refused(_))) => "refused",
@@ -249,7 +251,7 @@ fn codes_become_outcomes() {
 }
 
 #[test]
-fn an_overload_to_the_end_is_an_error_that_says_so() {
+fn overload_until_the_deadline_returns_an_overloaded_error() {
     let mut fixture = Fixture::new();
     let mut answer = fixture.add("ada", "1");
     let sent = fixture.send();
@@ -259,7 +261,7 @@ fn an_overload_to_the_end_is_an_error_that_says_so() {
 }
 
 #[test]
-fn the_window_holds_so_many_signals_and_so_many_bytes() {
+fn the_window_limits_the_number_and_size_of_in_flight_signals() {
     let mut fixture = Fixture::new();
     let answers: Vec<_> =
         (0..WINDOW + 10).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
@@ -302,7 +304,7 @@ fn a_signal_whose_caller_has_gone_keeps_its_place() {
 }
 
 #[test]
-fn what_waits_behind_a_signal_that_was_not_taken_is_not_sent_either() {
+fn signals_queued_behind_a_failed_signal_are_not_sent() {
     let mut fixture = Fixture::new();
     let mut first = fixture.add("ada", "1");
     fixture.pass(Duration::from_secs(4));
@@ -319,7 +321,7 @@ fn what_waits_behind_a_signal_that_was_not_taken_is_not_sent_either() {
 }
 
 #[test]
-fn the_earliest_goes_first_whatever_became_ready_first() {
+fn ready_signals_are_sent_in_submission_order() {
     let mut fixture = Fixture::new();
     let answers: Vec<_> =
         (0..WINDOW).map(|n| fixture.add(&n.to_string(), &n.to_string())).collect();
@@ -332,7 +334,7 @@ fn the_earliest_goes_first_whatever_became_ready_first() {
 }
 
 #[test]
-fn a_late_answer_to_nothing_changes_nothing() {
+fn a_receipt_for_an_unknown_or_unsent_signal_is_ignored() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     fixture.receipt(7);
@@ -361,7 +363,7 @@ fn halves() -> (View, String, String) {
 }
 
 #[test]
-fn each_goes_straight_to_the_owner_and_through_others_when_that_is_not_reached() {
+fn signals_go_to_the_owner_or_through_another_node_if_it_is_unreachable() {
     let (view, low, high) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
@@ -380,7 +382,7 @@ fn each_goes_straight_to_the_owner_and_through_others_when_that_is_not_reached()
 }
 
 #[test]
-fn the_next_of_a_customer_waits_for_the_earlier_also_when_its_shard_has_moved() {
+fn a_customers_signals_stay_in_order_when_their_shard_moves() {
     let (view, low, _) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
@@ -407,7 +409,7 @@ fn the_next_of_a_customer_waits_for_the_earlier_also_when_its_shard_has_moved() 
 }
 
 #[test]
-fn who_is_no_owner_is_not_asked_again_while_there_is_another() {
+fn a_retry_avoids_a_non_owner_while_another_link_is_open() {
     let (view, low, _) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
@@ -423,7 +425,7 @@ fn who_is_no_owner_is_not_asked_again_while_there_is_another() {
 }
 
 #[test]
-fn a_mute_link_is_passed_over_and_its_late_receipt_counts_all_the_same() {
+fn an_unresponsive_link_is_bypassed_but_its_late_receipt_is_accepted() {
     let (view, low, _) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
@@ -449,7 +451,7 @@ fn a_mute_link_is_passed_over_and_its_late_receipt_counts_all_the_same() {
 }
 
 #[test]
-fn a_link_that_opens_later_is_asked_when_the_first_is_mute() {
+fn a_signal_on_an_unresponsive_link_is_resent_on_a_newly_opened_one() {
     let mut fixture = Fixture::new();
     let _first = fixture.add("ada", "1");
     assert_eq!(fixture.ids_on(1), ["1"]);
@@ -464,7 +466,7 @@ fn a_link_that_opens_later_is_asked_when_the_first_is_mute() {
 }
 
 #[test]
-fn what_the_old_owner_is_mute_about_is_soon_asked_of_the_new_one() {
+fn an_unanswered_signal_is_resent_promptly_to_the_shards_new_owner() {
     let (view, low, high) = halves();
     let mut fixture = Fixture::new();
     fixture.routes(&view, &[1, 2]);
