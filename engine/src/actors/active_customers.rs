@@ -187,8 +187,8 @@ impl ActiveCustomers {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
 
-        // Dropping a queued request makes its sender retry. Do that only now that `left` lists its
-        // customer, or a newer request could overtake the retry.
+        // Dropping a queued request makes its sender retry. Do that only now that the table lists
+        // its customer, or a newer request could overtake the retry.
         drop(inner);
         drop(old);
     }

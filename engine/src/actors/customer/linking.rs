@@ -116,7 +116,7 @@ impl<'a> Linker<'a> {
         }
         if freeze.claim {
             // A claim (the shortcut for linking a new identifier) requires that no record exists.
-            // `known` is also set for evicted records and tombstones.
+            // Evicted records and tombstones count too.
             if self.state.known.is_some() || !self.state.context.has(Feature::Claims) {
                 return Ok(Answer::No.into());
             }

@@ -46,15 +46,14 @@ pub(super) enum Unread {
     Until(DecisionId),
 }
 
-/// One record's pending state, with access to its committed state and its history. It cannot
-/// propose decisions or reach the executions' actors.
+/// One record's pending state, with access to its committed state and its history.
 pub(super) struct PendingState {
     pub me: CustomerKey,
     pub context: Arc<ShardContext>,
     pub session: Arc<Session>,
     /// The record as it will be once all decisions are applied; `None` if this key has no record.
     pub known: Option<CustomerState>,
-    /// Whether `known` is an empty placeholder for an erased record.
+    /// Whether the record is an empty placeholder for an erased record.
     pub is_vacant: bool,
     /// The encoded records with this customer's hash, if they had been evicted to disk. The next
     /// decision includes them, so that every replica can load them without reading the disk.
