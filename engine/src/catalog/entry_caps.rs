@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_takes_one_place_and_keeps_it_in_a_checkpoint() {
+    fn a_repeated_reservation_counts_once_and_survives_a_checkpoint() {
         let mut caps = EntryCaps::default();
         let granted = [7, 7, 8, 9, 7].map(|ticket| caps.reserve(wanted(ticket, 2)));
         assert_eq!(granted, [true, true, true, false, true]);
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_at_most_refuses_do_not_use_up_the_day() {
+    fn entries_refused_by_the_total_cap_do_not_count_towards_the_daily_cap() {
         let mut caps = EntryCaps::default();
         let mut enter = |ticket| caps.reserve(daily(ticket, 1)) && caps.reserve(wanted(ticket, 1));
         let entered = [1, 2, 3, 4, 1].map(&mut enter);

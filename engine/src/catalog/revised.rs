@@ -205,7 +205,9 @@ impl Texts {
     /// from the current state, so the log entry need not contain them.
     pub(super) fn with_history(&self, mut change: DraftChange) -> Save<CatalogDraft> {
         let replaced = self.get(&change.workspace, &change.journey);
-        if let (Some(new), Some(replaced)) = (&mut change.save, replaced) {
+        if let Some(new) = &mut change.save
+            && let Some(replaced) = replaced
+        {
             let mut replaced = CatalogDraft::clone(replaced);
             new.earlier = std::mem::take(&mut replaced.earlier);
             new.earlier.insert(0, replaced);

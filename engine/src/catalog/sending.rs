@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_release_keeps_a_pause_that_was_set_separately() {
+    fn releasing_the_timer_hold_keeps_a_pause_that_was_set_separately() {
         let pause = Step::Pause(String::new());
         let hold = Step::Hold(true);
         let release = Step::Hold(false);

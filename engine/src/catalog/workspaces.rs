@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_count_once_and_only_on_their_day() {
+    fn usage_reports_count_once_and_only_on_their_own_day() {
         let mut workspaces = Workspaces::default();
         for (process, count) in [(1, 5), (2, 3), (1, 7), (1, 7), (1, 6)] {
             workspaces.report(report(20_260_301, process, count));
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_replaces_a_day_in_the_future() {
+    fn a_usage_report_replaces_usage_dated_in_the_future() {
         for (stored, expected) in [(20_260_302, 5), (20_260_303, 1)] {
             let mut workspaces = Workspaces::default();
             workspaces.report(report(stored, 1, 5));

@@ -243,7 +243,9 @@ impl Yaml {
 
     /// Adds a key to a map if it has a value, even an empty one.
     pub fn with_some(mut self, key: &str, value: Option<impl Into<Yaml>>) -> Yaml {
-        if let (Yaml::Map(entries), Some(value)) = (&mut self, value) {
+        if let Yaml::Map(entries) = &mut self
+            && let Some(value) = value
+        {
             entries.push((key.to_owned(), value.into()));
         }
         self

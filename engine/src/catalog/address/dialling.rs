@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn other_numbers_do_not_match() {
+    fn different_phone_numbers_do_not_match_each_other() {
         for (entry, recipient, home) in [
             ("+15005550101", "(500) 555-0102", ""),
             ("+15005550101", "(600) 555-0101", ""),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_completed_only_if_it_has_one_reading() {
+    fn a_national_number_gets_a_calling_code_only_if_it_is_unambiguous() {
         assert_eq!(listed("020 7946 0958", "gb"), "+442079460958");
         assert_eq!(listed("011 15-2345-6789", "AR"), "+5491123456789");
         assert_eq!(listed("020 7946 0958", ""), "02079460958");

@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slow_syncs_leave_room_for_fewer_single_reservations() {
+    fn fewer_unbatched_reservations_are_proposed_when_syncs_are_slow() {
         let next = |count, ms| singles_after(count, Duration::from_millis(ms));
         assert_eq!(next(1, 1), SINGLE_RESERVATIONS);
         assert_eq!(next(16, 350), 4);

@@ -26,7 +26,7 @@ fn filled() -> Erasures {
 }
 
 #[test]
-fn lookups_find_what_a_scan_finds() {
+fn indexed_lookups_return_the_same_erasures_as_a_full_scan() {
     let erasures = filled();
     let mut all: Vec<_> = (189..400).map(erasure).collect();
     all.sort_by(|a, b| a.id.cmp(&b.id));
@@ -52,7 +52,7 @@ fn lookups_find_what_a_scan_finds() {
 /// Replicas at feature level 8 scan every erasure when they record a backup, so the indexed version
 /// must produce the same state.
 #[test]
-fn a_backup_changes_what_a_scan_would_change() {
+fn recording_a_backup_by_index_updates_the_same_erasures_as_a_full_scan() {
     let mut erasures = filled();
     let mut all: Vec<_> = erasures.all().collect();
     for (place, at) in [("/a", 30), ("/b", 45), ("/a", 99), ("/b", i64::MAX), ("/c", -1)] {

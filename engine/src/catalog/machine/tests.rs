@@ -129,7 +129,7 @@ fn replaced_and_removed_entries_leave_no_trace_in_the_encoding() {
 }
 
 #[test]
-fn a_cut_is_restored_from_its_chunks_or_from_history() {
+fn a_checkpoint_is_restored_from_its_chunks_or_from_history() {
     let dir = tempfile::tempdir().unwrap();
     let history = Arc::new(Store::open(dir.path()).unwrap());
     let at = Position { term: 1, node: 1, index: 300 };

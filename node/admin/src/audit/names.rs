@@ -104,7 +104,9 @@ pub(super) fn fill(access: &AccessState, rows: &mut [AuditRow]) {
             let is_account = matches!(row.via.as_str(), "token" | "certificate");
             row.actor = name(row.principal, if is_account { "account" } else { USER });
         }
-        if let (USER, Ok(id)) = (row.object_type.as_str(), row.object.parse()) {
+        if row.object_type == USER
+            && let Ok(id) = row.object.parse()
+        {
             row.object_name = name(id, USER);
         }
     }

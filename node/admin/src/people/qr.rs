@@ -23,7 +23,7 @@ mod tests {
     use sha2::{Digest, Sha256};
 
     #[test]
-    fn every_size_matches_an_independent_encoder() {
+    fn qr_codes_of_every_size_match_an_independent_encoder() {
         let text = "otpauth://".repeat(19);
         // The hashes are of the output of Python's `qrcode` package, with level M and the same
         // masks.

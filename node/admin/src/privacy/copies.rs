@@ -140,7 +140,7 @@ mod tests {
     use sojourn_journey::data::signal::Identifier;
 
     #[test]
-    fn a_key_that_is_a_plain_word_spares_top_level_fields() {
+    fn erasing_a_customer_whose_key_is_a_plain_word_keeps_top_level_field_names() {
         let mut person = Person::new("default");
         person.add_identifier(&Identifier::new("user", "admin").unwrap());
         for (path, expected) in [("admin", false), ("admin.level", false), ("seen.admin", true)] {

@@ -183,7 +183,9 @@ impl<'a> Subject<'a> {
             }
 
             let has_it_too = record.relation() == RecordMatch::Own || is_rival(&record);
-            if let (RecordMatch::Own, Some(doubt)) = (record.relation(), doubt.or(apart)) {
+            if record.relation() == RecordMatch::Own
+                && let Some(doubt) = doubt.or(apart)
+            {
                 record.set_relation(RecordMatch::Possible);
                 record.why = format!("{}, but {doubt}", record.why);
             }
