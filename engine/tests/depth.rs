@@ -204,7 +204,7 @@ fn values_beyond_the_depth_limit_are_refused_everywhere() {
 
 /// A queued signal keeps its data as JSON, which may be nested more deeply than the rules' values.
 #[test]
-fn the_data_of_a_signal_that_waits_may_be_deeper() {
+fn a_queued_signals_data_may_exceed_the_depth_limit() {
     let mut made = make(&journey(), &Value::Int(1));
     // The enclosing object brings this to the maximum depth.
     let data = named(&maps(MAX_JSON_DEPTH - 1));

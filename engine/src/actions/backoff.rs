@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_double_up_to_the_longest() {
+    fn retry_delays_double_up_to_the_maximum() {
         let backoff = Backoff::new(100, 40, 200);
         for (n, millis) in [(1, 40), (2, 80), (3, 160), (4, 200), (70, 200)] {
             let longest = Duration::from_millis(millis);

@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trial_that_sent_nothing_is_made_again_at_once() {
+    fn a_half_open_trial_that_sent_nothing_is_retried_immediately() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         breaker.ended(another(false), failing(), 1, PAUSE, start);
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_lets_a_seconds_worth_through_and_then_its_rate() {
+    fn a_token_bucket_allows_a_one_second_burst_and_then_its_steady_rate() {
         // A one-second burst, then 5 per second. One more may fall exactly on the end.
         let many = passed(5.0, Duration::from_secs(10));
         assert!((55..=56).contains(&many), "{many}");

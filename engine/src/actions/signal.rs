@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_notification_outlasts_a_partition_but_not_repeated_rejections() {
+    async fn a_notification_is_retried_through_a_partition_but_dropped_after_repeated_rejections() {
         for (reply, arrives) in [
             (Reply::NotOwner, true),
             (Reply::Unknown("no answer".into()), true),

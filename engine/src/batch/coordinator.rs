@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_ceiling_limits_an_audience_once_lists_are_compact() {
+    fn with_compact_lists_only_the_users_maximum_limits_an_enrolment() {
         assert!(excess("all", 1_000_001, u64::MAX, 9).is_some());
         assert!(excess("all", 10_000_000, 10_000_000, 10).is_none());
         assert!(excess("all", 10_000_001, 10_000_000, 10).is_some());

@@ -294,7 +294,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn commands_go_in_full_groups_and_keep_the_rate() {
+    async fn commands_are_scheduled_in_full_groups_at_the_batchs_rate() {
         for (per_second, group) in [(0.2, 1), (5.0, 1), (62.5, 15), (700.0, 16), (6_250.0, 16)] {
             let start = Instant::now();
             let interval = Duration::from_secs_f64(1.0 / per_second);

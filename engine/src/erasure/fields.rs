@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_says_whose_address_it_holds() {
+    fn a_fields_name_determines_whose_address_it_holds() {
         for (names, expected) in [
             ("email,E-Mail,workEmail,phone_2,emails,profile.MobilePhone", Holder::Customer),
             ("billing_email,contact.phone", Holder::Unclear),

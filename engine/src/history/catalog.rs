@@ -142,7 +142,7 @@ mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
 
     #[test]
-    fn an_interrupted_copy_keeps_the_last_one_and_the_next_leaves_nothing_behind() {
+    fn an_interrupted_catalog_write_keeps_the_old_copy_and_the_next_write_cleans_up() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
         let read = || {

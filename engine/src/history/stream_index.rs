@@ -126,7 +126,7 @@ mod tests {
     use sojourn_proto::stored;
 
     #[test]
-    fn only_marked_decisions_are_listed_until_they_expire() {
+    fn the_index_lists_only_streamed_decisions_until_they_expire() {
         let store = Store::in_memory(Default::default()).expect("a store");
         let mut batch = store.db.batch();
         for (index, workspace, streamed) in [

@@ -63,7 +63,7 @@ fn a_restarted_node_waits_for_the_usage_and_adds_its_own() {
 }
 
 #[test]
-fn a_batch_is_admitted_whole_and_paid_for_afterwards() {
+fn a_batch_over_the_rate_is_admitted_whole_and_delays_later_signals() {
     let meters = synced();
     let shop = allowance(&meters, "UTC");
     let now = at("2026-03-01T12:00:00Z");

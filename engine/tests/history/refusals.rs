@@ -257,7 +257,7 @@ fn expired_receipts_are_not_stored() {
 
 /// A transfer is a consistent snapshot, although the sender keeps applying entries.
 #[test]
-fn a_transfer_is_a_snapshot_from_its_start() {
+fn a_transfer_is_unaffected_by_the_senders_later_writes() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
     source.usual();

@@ -31,7 +31,7 @@ fn decoded(record: &CustomerState, detail: Detail<'_>) -> CustomerState {
 }
 
 #[test]
-fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
+fn a_partly_decoded_record_lacks_only_the_unrequested_fields() {
     let parse = |when: &str| Audience::parse(&format!("audience: a\nwhen: {when}")).expect(when);
     let everything = parse("size(customer) > 1 && happened(app.login)");
     let by_signal = parse("happened(app.login)");
@@ -76,7 +76,7 @@ fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
 }
 
 #[test]
-fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
+fn an_audience_preview_agrees_with_a_fully_recomputed_record() {
     let is_draft = |step: &Step| matches!(step, Step::SaveAudience("second" | "third", _));
     crate::check(generate, |steps| {
         let previewed = audiences(&after(steps.iter().filter(is_definition)));

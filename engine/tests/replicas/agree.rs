@@ -34,7 +34,7 @@ fn replicas_that_applied_the_same_entries_have_the_same_hash() {
 }
 
 #[test]
-fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
+fn every_replica_ignores_a_decision_made_on_a_different_state() {
     let mut owner = Owner::new(1);
     let begun: Vec<Decision> = WAY[..2].iter().map(|kind| owner.decide(kind)).collect();
     let next = owner.decide("bank.A_PREACCEPTED");

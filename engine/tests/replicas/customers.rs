@@ -235,7 +235,7 @@ fn a_packed_header_has_the_due_time_or_the_idle_time() {
 }
 
 #[test]
-fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
+fn a_queued_signal_that_is_unmatched_on_release_is_listed_under_its_own_id() {
     let mut both = Both::default();
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));

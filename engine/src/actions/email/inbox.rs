@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_messages_make_room() {
+    fn a_full_inbox_drops_its_oldest_messages() {
         for (added, bytes, kept) in [(MESSAGES + 5, 1, MESSAGES), (6, BYTES / 4, 3)] {
             let inbox = Inbox::default();
             for id in 0..added {
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn workspaces_are_separate() {
+    fn a_workspace_sees_only_its_own_messages() {
         let inbox = Inbox::default();
         inbox.add("shop", message(1, 1));
         assert_eq!(inbox.get("shop", "1"), Some(message(1, 1)));

@@ -449,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn links_cost_the_same_with_and_without_tracking() {
+    fn links_use_the_same_rendering_budget_with_and_without_tracking() {
         for (count, fits) in [(100, true), (1_000, false)] {
             let html = "<a href=\"https://a.test/\">a</a>".repeat(count);
             for tracking in [None, Some(&links())] {

@@ -83,7 +83,7 @@ async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_aborted_trial_leaves_the_trial_to_the_next() {
+async fn the_next_attempt_becomes_the_breakers_trial_if_one_is_aborted() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let endpoint = endpoint(8);
     for _ in 0..2 {

@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_third_turn_waits_until_an_earlier_one_is_answered_or_stalls() {
+    async fn a_third_timer_turn_waits_until_an_earlier_one_gets_its_replies_or_times_out() {
         let all = at_once(1);
         let mut shards = [(); 4].map(|()| Turns::new(Some(all.clone())));
         let fired = shards.each_mut().map(|shard| fire(shard).len());

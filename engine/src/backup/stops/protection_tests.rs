@@ -144,7 +144,7 @@ fn endpoint(name: &str, secret_file: &str, put_at: i64) -> PutEndpoint {
 }
 
 #[test]
-fn definitions_are_named_if_their_content_or_their_secret_changed() {
+fn a_restore_lists_definitions_whose_content_or_secret_changed() {
     use ChangeSinceBackup::{Added, Changed, Deleted};
     let secret = |at| CatalogSecret { name: "key".to_owned(), at, ..Default::default() };
     let backup = Catalog {
@@ -186,7 +186,7 @@ fn definitions_are_named_if_their_content_or_their_secret_changed() {
 }
 
 #[test]
-fn a_cluster_at_level_10_records_no_fingerprints_and_nothing_is_named() {
+fn a_cluster_at_level_10_records_no_fingerprints_and_reports_no_changes() {
     let mut backup =
         Catalog { level: 10, templates: vec![text("kept", "Hello")], ..Default::default() };
     let stops = snapshot(&state_of(&backup));

@@ -36,7 +36,7 @@ fn a_person_keeps_the_lesser_of_their_two_profiles() {
 }
 
 #[test]
-fn no_broadcast_continues_by_itself() {
+fn no_broadcast_resumes_automatically_after_a_restore() {
     use BroadcastState::{Cancelled, Paused, Sending, Sent};
     let broadcast = |state: BroadcastState, batch| CatalogBroadcast {
         state: state.into(),
@@ -86,7 +86,7 @@ fn a_rescheduled_broadcast_keeps_its_new_time() {
 }
 
 #[test]
-fn whatever_was_closed_or_deleted_comes_back_stopped() {
+fn objects_closed_or_deleted_after_the_backup_are_restored_as_stopped() {
     for later in [v1::JourneyState::Held, v1::JourneyState::Dropped, v1::JourneyState::Draining] {
         let journey =
             |state: v1::JourneyState| CatalogJourney { state: state as u32, ..Default::default() };

@@ -103,7 +103,7 @@ fn startup_waits_if_the_clock_shows_an_unexpected_time() {
 }
 
 #[test]
-fn a_sleep_counts_only_if_a_majority_has_slept() {
+fn time_spent_suspended_counts_only_if_a_majority_was_suspended() {
     // The node's uptime says that a day has passed.
     for (clocks, expected) in [
         (vec![0, 0, 0], Some(0)),
@@ -118,7 +118,7 @@ fn a_sleep_counts_only_if_a_majority_has_slept() {
 }
 
 #[test]
-fn a_single_node_follows_the_correction_of_a_wrong_boot() {
+fn a_single_node_that_booted_with_a_wrong_clock_accepts_its_correction() {
     for wrong in [30 * DAY, DAY, -20_000 * DAY] {
         let remembered = Remembered { time: reading(-600, 0).system, steady: None };
         let mut trust = Trust::new(reading(5, wrong), Some(remembered));

@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_entry_of_a_later_leader_ends_the_wait_for_those_of_earlier_ones() {
+    async fn a_new_leaders_entry_resolves_the_pending_decisions_of_earlier_leaders() {
         let pending: Arc<Pending> = Arc::default();
         let at = |term, node, index| Some(Position { term, node, index });
         let (applied, seen) = watch::channel(at(3, 1, 10));

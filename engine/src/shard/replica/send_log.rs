@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_log_counts_exactly_or_says_that_it_cannot() {
+    fn the_send_log_gives_an_exact_count_or_reports_that_it_is_incomplete() {
         for (channels, period) in [(1, 0), (1, 10), (1, 1_000), (3, 50), (40, 50)] {
             let mut log = SendLog::default();
             for at in 1..=300_i64 {

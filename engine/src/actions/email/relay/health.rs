@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_queue_is_reported_only_while_it_does_not_move() {
+    async fn a_relay_is_reported_as_failing_only_while_its_queue_is_stuck() {
         let relay = Relay::with_inbox(RelayConfig::default()).unwrap();
         let silent = turn(&relay).await;
         assert_eq!(relay.state().failing_since, None);

@@ -8,7 +8,7 @@ use sojourn_journey::language::template::Syntax;
 use sojourn_proto::stored::CatalogDraft;
 
 #[test]
-fn an_earlier_template_keeps_its_parser_and_is_reported() {
+fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
     for (body, earlier, current, feature) in [
         ("A{% if false %}B{% endif %}", "A{% if false %}B{% endif %}\n", "A\n", Feature::Liquid),
         ("<html>\n\n*A*\n\n</html>", "A\n", "*A*\n", Feature::HtmlTemplates),
@@ -48,7 +48,7 @@ fn a_revision_is_parsed_once() {
 }
 
 #[test]
-fn a_document_that_markdown_leaves_alone_can_be_saved_at_any_level() {
+fn a_pure_html_document_can_be_saved_at_any_feature_level() {
     let text = "Subject: Hi\n\n<!DOCTYPE html>\n<html>\n    <body>*A*</body>\n</html>";
     let source = Source::read(text, Syntax::Liquid).expect(text);
     assert_eq!(source.feature(), None);

@@ -109,7 +109,7 @@ fn missing_values_are_reported_from_every_part() {
 }
 
 #[test]
-fn mistakes_are_explained() {
+fn an_invalid_template_or_layout_is_rejected_with_an_explanation() {
     for (text, expected) in [
         ("From: A\nSubject: Hi\nHello", "is not a header line"),
         ("From: A\nFrom: B\nSubject: Hi", "two `From:` lines"),

@@ -65,7 +65,7 @@ fn href(content: &Content) -> Option<String> {
 }
 
 #[test]
-fn a_value_is_neither_markdown_nor_html() {
+fn markdown_and_html_in_a_value_are_escaped() {
     for (body, value, expected) in [
         ("Hello **$**!", "*Ann*", "<p>Hello <strong>*Ann*</strong>!</p>"),
         ("Hello $", "<b>Ann</b>", "<p>Hello &lt;b&gt;Ann&lt;/b&gt;</p>"),
