@@ -42,7 +42,7 @@ impl Simulation<'_> {
     pub(super) fn turn(
         &mut self,
         key: &Identifier,
-        mut input: Input<'_>,
+        input: Input<'_>,
         mut moment: Moment,
     ) -> Result<SignalOutcome, Refusal> {
         moment.level = self.level;
@@ -52,9 +52,8 @@ impl Simulation<'_> {
             Prepared::Done(outcome) => outcome,
             Prepared::Ask(mut turn) => {
                 notice = turn.notice().cloned();
-                if let Some(notice) = &notice {
-                    input = Input::Signal(Delivery::of(notice));
-                }
+                let input =
+                    notice.as_ref().map_or(input, |notice| Input::Signal(Delivery::of(notice)));
                 let waited = turn.waited().cloned();
                 let asked =
                     waited.as_ref().map_or(input, |signal| Input::Signal(Delivery::of(signal)));
