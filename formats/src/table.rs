@@ -181,8 +181,8 @@ impl<R: Read> Rows<R> {
 
 /// Reads a line such as `sep=;`, which tells spreadsheets the separator.
 fn named_separator(row: &[u8]) -> Option<u8> {
-    let line = row.strip_suffix(b"\n").unwrap_or(row);
-    let row = line.strip_suffix(b"\r").unwrap_or(line);
+    let row = row.strip_suffix(b"\n").unwrap_or(row);
+    let row = row.strip_suffix(b"\r").unwrap_or(row);
     let row = row.strip_prefix(b"\"").unwrap_or(row);
     match row {
         [s, e, p, b'=', separator, rest @ ..]

@@ -237,7 +237,7 @@ async fn an_exported_log_gives_the_same_report_as_the_original() {
 }
 
 #[tokio::test]
-async fn a_drafted_journey_accepts_a_wait_in_every_duration_unit() {
+async fn a_draft_writes_stalled_after_in_a_unit_that_fits_the_observed_wait() {
     let folder = Folder::new();
     for (seconds, wait) in [(5, "6s"), (600, "11m"), (7_200, "3h"), (200_000, "3d")] {
         let time = |after: i64| jiff::Timestamp::from_second(1_770_000_000 + after).unwrap();
