@@ -47,13 +47,16 @@ impl Simulation<'_> {
     ) -> Result<SignalOutcome, Refusal> {
         moment.level = self.level;
         let mut notice = None;
+        // Rebind the input with a shorter lifetime, so that it can borrow from the notice.
+        let mut input = input;
         let mut touched = Vec::new();
         let outcome = match self.prepare(key, input, moment) {
             Prepared::Done(outcome) => outcome,
             Prepared::Ask(mut turn) => {
                 notice = turn.notice().cloned();
-                let input =
-                    notice.as_ref().map_or(input, |notice| Input::Signal(Delivery::of(notice)));
+                if let Some(notice) = &notice {
+                    input = Input::Signal(Delivery::of(notice));
+                }
                 let waited = turn.waited().cloned();
                 let asked =
                     waited.as_ref().map_or(input, |signal| Input::Signal(Delivery::of(signal)));
