@@ -69,6 +69,7 @@ fn rules(c: &mut Criterion) {
             });
         });
     }
+
     let moves = signal("bank.A_PARTLYSUBMITTED", &[]);
     let input = Input::Signal(&moves);
     let events = decide(&loan, &state, &customer, input, Moment::now(Time(1))).expect("it moves");
@@ -79,6 +80,7 @@ fn rules(c: &mut Criterion) {
             BatchSize::SmallInput,
         );
     });
+
     let (condition, customer, state) = begin(CONDITION, "a.start");
     let signal = signal("Books.Invoice.updated", &[("Status", "Paid")]);
     c.bench_function("decide/condition", |b| {

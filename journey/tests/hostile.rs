@@ -282,6 +282,7 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
     let known = Known { endpoints: Some(BTreeSet::from(["crm".to_owned()])), ..Known::default() };
     let cases = cases();
     assert!(cases.len() >= 100, "{} cases", cases.len());
+
     let mut wrong = Vec::new();
     for Case { text, says } in &cases {
         let began = spent();
@@ -295,6 +296,7 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
             }
             Err(problems) => problems,
         };
+
         let errors: Vec<_> = problems.iter().filter(|p| p.severity == Severity::Error).collect();
         let reported: Vec<String> = problems.iter().take(5).map(ToString::to_string).collect();
         let lines = u32::try_from(text.split('\n').count()).unwrap_or(u32::MAX);
@@ -316,6 +318,7 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
             wrong.push(format!("{name}\n  took {took:?}"));
         }
     }
+
     assert!(wrong.is_empty(), "{} of {}:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
 }
 
@@ -336,7 +339,7 @@ fn spent() -> Duration {
 
 /// The largest inputs within the limits are compiled or refused in bounded time.
 #[test]
-fn the_largest_journeys_end_in_time() {
+fn the_largest_journeys_compile_within_the_time_limit() {
     let ways = |i: usize| {
         (0..60).map(|j| format!("{{ to: s{}, on: a.b{j} }},", (i + 1) % 200)).collect::<String>()
     };

@@ -23,6 +23,7 @@ fn is_valid(root: &Value, schema: &Value, value: &Value) -> bool {
     let Value::Object(schema) = schema else {
         return schema == &Value::Bool(true);
     };
+
     schema.iter().all(|(keyword, wanted)| match keyword.as_str() {
         "$schema" | "$defs" | "title" | "description" | "format" | "default" => true,
         "$ref" => {
@@ -93,7 +94,7 @@ fn is_a(kind: &Value, value: &Value) -> bool {
 }
 
 #[test]
-fn the_schema_and_the_compiler_say_the_same() {
+fn the_schema_and_the_compiler_accept_the_same_transitions() {
     let root: Value = serde_json::from_str(&sojourn_journey::language::schema::text())
         .expect("the schema is JSON");
     let stages =
@@ -124,6 +125,7 @@ fn the_schema_and_the_compiler_say_the_same() {
         r#"{"to": "y", "on": "a.b", "keep": {"K": "x"}}"#,
         r#""y""#,
     ];
+
     for (ways, expected) in [(&right[..], true), (&wrong[..], false)] {
         for way in ways {
             let text = format!("{{\"journey\": \"j\", {}}}", stages.replace("WAY", way));

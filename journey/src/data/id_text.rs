@@ -72,7 +72,7 @@ mod tests {
     use super::IdText;
 
     #[test]
-    fn numbers_are_written_as_format_writes_them() {
+    fn numbers_match_the_output_of_the_format_macro() {
         let powers = (0..64).map(|n| 1 << n).chain((0..20).map(|n| 10u64.pow(n)));
         for n in powers.flat_map(|n| [n - 1, n]).chain([u64::MAX, 0x0123_4567_89ab_cdef]) {
             let mut text = IdText::default();

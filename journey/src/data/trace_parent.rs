@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_read_as_the_specification_says() {
+    fn traceparent_headers_are_parsed_as_the_w3c_specifies() {
         let trace = "0af7651916cd43dd8448eb211c80319c";
         let parent = "00f067aa0ba902b7";
         let fill = |text: &str| text.replace('T', trace).replace('P', parent);

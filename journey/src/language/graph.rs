@@ -286,7 +286,7 @@ stages:
 "#;
 
     #[test]
-    fn a_journey_is_drawn() {
+    fn a_journey_renders_as_mermaid_and_graphviz() {
         let compiled = Journey::compile(TEXT, &Known::default()).unwrap().compiled;
         assert_eq!(
             super::mermaid(&compiled),

@@ -102,13 +102,15 @@ impl Wait {
             WaitKind::Field { field, offset, at, zone } => {
                 let zone = computed.unwrap_or(zone);
                 let value = field.eval_in(zone, base, scope)?;
-                let time = base.rules(scope).time(&value, zone).map_err(|_| {
+                let date = base.rules(scope).time(&value, zone).map_err(|_| {
                     Miss::Error(format!(
                         "`{}` is not a valid time; expected a time like 2026-03-01T09:00:00Z or a date like 2026-03-01, found `{}`",
                         crate::problem::short(&field.source),
                         crate::problem::short(&value.to_text())
                     ))
-                })?.plus(*offset);
+                })?;
+
+                let time = date.plus(*offset);
                 if at.is_none() && self.local.weekdays.is_none() {
                     return Ok(time);
                 }

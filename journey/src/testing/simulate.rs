@@ -179,9 +179,9 @@ impl<'w> Simulation<'w> {
             if let Some(first) = way.iter().find_map(|key| self.duplicate(key, signal)) {
                 return Some(first);
             }
-            let linked = self.link_route(&route, Some(signal));
-            key = linked.0;
-            conflicts = Some(linked.1);
+            let (survivor, found) = self.link_route(&route, Some(signal));
+            key = survivor;
+            conflicts = Some(found);
         }
         let delivery = Delivery { conflicts: conflicts.as_deref(), ..Delivery::of(signal) };
         let first = match self.customer(&key).filter(|_| signal.history) {

@@ -149,7 +149,7 @@ fn is_quiet(step: &Step) -> bool {
 }
 
 #[test]
-fn a_quiet_change_starts_and_moves_nothing() {
+fn an_unannounced_membership_change_starts_and_moves_no_execution() {
     check(|steps, _| {
         let mut run = Run::new();
         let mut changed = false;
@@ -159,6 +159,7 @@ fn a_quiet_change_starts_and_moves_nothing() {
             let all = run.simulation.executions();
             Vec::from_iter(all.map(|e| (e.journey.clone(), e.started.at, e.visit.number)))
         };
+
         for step in steps {
             let pending = BTreeSet::from_iter(pairs().filter(|(c, a)| is_pending(&run, *c, *a)));
             let before = (members(&run), executions(&run), run.people.clone());
@@ -167,6 +168,7 @@ fn a_quiet_change_starts_and_moves_nothing() {
             if !is_quiet(step) {
                 continue;
             }
+
             changed |= before.0 != members(&run);
             let has_merged = (0..CUSTOMERS).any(|c| before.2[c].others != run.people[c].others);
             // A merge can stop one of two competing executions, so ignore moves after one. Exit
@@ -175,6 +177,7 @@ fn a_quiet_change_starts_and_moves_nothing() {
             if has_moved || run.simulation.notices().len() > notices {
                 return Err(format!("{step:?} reached a journey"));
             }
+
             for (customer, audience) in pairs().filter(|(c, a)| is_pending(&run, *c, *a)) {
                 let mut records = run.people[customer].others.iter().chain([&customer]);
                 if !records.any(|record| pending.contains(&(*record, audience))) {
@@ -231,6 +234,7 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
             let people = run.people.clone();
             let heard = run.simulation.notices().len();
             perform(&mut run, step);
+
             let has_merged = |c: usize| people[c].others != run.people[c].others;
             let is_merge = (0..CUSTOMERS).any(has_merged);
             for (customer, audience, was) in before {
@@ -248,9 +252,11 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
                     }
                 }
             }
+
             for notice in run.simulation.notices()[heard..].iter().filter(|_| !is_merge) {
                 told.hear(&run, notice)?;
             }
+
             for (customer, audience) in pairs() {
                 let entry = run.entry(customer, audience);
                 let settle = Span::from_seconds(SETTLE[audience]);
@@ -270,13 +276,14 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
 }
 
 #[test]
-fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
+fn no_daily_entry_cap_is_exceeded_and_no_date_fires_twice() {
     check(|steps, _| {
         let mut run = Run::new();
         let mut daily: BTreeMap<(String, i64), usize> = BTreeMap::new();
         let mut entered: BTreeMap<(String, usize), Time> = BTreeMap::new();
         let mut months: BTreeSet<(usize, String)> = BTreeSet::new();
         let day = Span::from_seconds(DAY);
+
         for step in steps.iter().chain([&Step::Wait(40 * DAY)]) {
             let heard = run.simulation.notices().len();
             perform(&mut run, step);
@@ -292,6 +299,7 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                         return Err(format!("customer {customer} had two dates in {month}"));
                     }
                 }
+
                 for part in parts.iter().filter(|p| matches!(p.fate, Fate::Started { .. })) {
                     let journey = &part.journey;
                     let today = daily.entry((journey.clone(), at.0 / day.0)).or_default();
@@ -305,6 +313,7 @@ fn no_ceiling_is_exceeded_and_no_date_fires_twice() {
                 }
             }
         }
+
         let started = run.simulation.executions().count();
         let entries = daily.values().sum::<usize>();
         if started != entries {

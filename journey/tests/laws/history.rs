@@ -18,6 +18,7 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
                     row.attributes = "{}".to_owned();
                 }
             }
+
             let later = scenario.steps.split_off(early);
             let rows = (0..1 + random.below(6)).map(|_| Row::random(random)).collect();
             scenario.insert(random, 1, "a", Operation::History(rows, true));
@@ -34,11 +35,13 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
             else {
                 return Ok(false);
             };
+
             let mut world = World::new(scenario).take(&scenario.steps[..index]);
             world.simulation.advance(time(import.at));
             let Some(key) = world.active("a").map(|run| run.customer.clone()) else {
                 return Ok(false);
             };
+
             let state = |world: &World<'_>| {
                 let mut lines = world.behaviour();
                 lines.extend(world.created(time(0)));
@@ -51,6 +54,7 @@ fn an_import_affects_a_live_run_only_when_it_is_woken() {
             }
             world.step(&import);
             same(&before, &state(&world))?;
+
             // During a hold, a signal is queued but a wake-up after an import is not, so their
             // results may differ.
             if world.active("a").is_some_and(|run| run.hold.is_some()) {

@@ -164,6 +164,7 @@ impl Journey {
                     ways.push(format!("{{ to: {target}, all: [x.o.a, x.o.never] }}"));
                 }
             }
+
             if self.shortcut {
                 ways.push(format!(
                     "{{ to: {}, on: {PAID} }}",
@@ -229,6 +230,7 @@ impl Generator<'_> {
             stage.split = Some([(); 2].map(|()| number + 1 + self.random.below(later)));
             return stage;
         }
+
         let mut enter: Vec<String> = (0..self.random.below(3)).map(|_| self.email("")).collect();
         if endings && number > 0 && self.random.one_in(if later == 0 { 1 } else { 6 }) {
             stage.end = Some(self.random.pick(&["converted", "lost"]));
@@ -263,6 +265,7 @@ impl Generator<'_> {
 
     fn way(&mut self, from: usize) -> Way {
         let Allowed { timers, patterns, .. } = self.allowed;
+
         let (kind, other) = match self.random.some(&KINDS, 2)[..] {
             [kind, other] => (kind, other),
             _ => unreachable!("two types were chosen"),
@@ -296,6 +299,7 @@ impl Generator<'_> {
             }
             _ => way.keys.push(format!("on: {kind}")),
         }
+
         if way.list.is_some() && timers && self.random.one_in(4) {
             way.keys.push("within: 40h".to_owned());
         }
@@ -305,6 +309,7 @@ impl Generator<'_> {
         if !self.conditions().is_empty() && self.random.one_in(5) {
             way.keys.push(self.random.pick(&self.conditions()).to_owned());
         }
+
         if self.random.one_in(5) {
             way.to = None;
         }

@@ -28,6 +28,7 @@ fn a_merge_adds_no_message() {
             let mut scenario = with_merge(random, allowed);
             let merge = scenario.find(&Operation::Merge).expect("a merge");
             scenario.steps.truncate(merge + 1);
+
             // Only timers create messages once the signals have stopped.
             let stages = scenario.journey.stages.len();
             for (number, stage) in scenario.journey.stages.iter_mut().enumerate() {
@@ -58,7 +59,7 @@ fn a_merge_adds_no_message() {
 }
 
 #[test]
-fn which_key_survives_changes_nothing() {
+fn a_merge_has_the_same_result_whichever_key_survives() {
     check(
         |random| with_merge(random, EVERYTHING),
         |scenario| {
@@ -67,6 +68,7 @@ fn which_key_survives_changes_nothing() {
             };
             let mut mirrored = scenario.clone();
             mirrored.steps[index].who = other(scenario.steps[index].who);
+
             let inheritance = |scenario: &Scenario| {
                 let world = World::new(scenario).take(&scenario.steps[..=index]);
                 let log = world.log.borrow();
@@ -85,6 +87,7 @@ fn which_key_survives_changes_nothing() {
                 lines.sort();
                 lines
             };
+
             let inherited = inheritance(scenario);
             same(&inherited, &inheritance(&mirrored))?;
             if !scenario.journey.has_split() {
@@ -127,6 +130,7 @@ fn an_earlier_purchase_does_not_disturb_a_later_one() {
             if World::new(scenario).take(&scenario.steps[..first]).active("b").is_some() {
                 return Ok(false);
             }
+
             let from = time(scenario.steps[first].at).to_string();
             let later = |scenario: &Scenario| {
                 let mut moves = World::run(scenario).moves(|_: &Key| true);
@@ -173,6 +177,7 @@ fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
             journey.goal = random.one_in(2).then_some((journey.stages.len(), window));
             journey.stages.push(Stage { end: Some("converted"), ..Stage::default() });
             journey.shortcut = true;
+
             let payer = random.pick(&["a", "b"]);
             let target = random.pick(&["a", "b"]);
             scenario.push(random, payer, Operation::Signal(Row::plain(PAID)));
@@ -186,6 +191,7 @@ fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
         },
         |scenario| {
             let world = World::run(scenario);
+
             let log = world.log.borrow();
             let times = |is_it: fn(&EventKind) -> bool| {
                 log.events.iter().filter(move |(_, e)| is_it(&e.what))
@@ -197,6 +203,7 @@ fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
                 times(|what| matches!(what, EventKind::Assigned(assigned) if assigned.counted));
             let last_assigned = assigned.map(|(_, event)| event.occurred).max();
             let is_after_all = paid.map(|(_, event)| event.occurred).max() > last_assigned;
+
             if scenario.find(&Operation::Merge).is_none() || !is_after_all {
                 return Ok(false);
             }

@@ -32,6 +32,7 @@ fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
                         EventKind::Resumed { .. } | EventKind::Ended { .. } => Some(false),
                         _ => None,
                     });
+
                 let last = latest.entry(&message.execution).or_insert(0);
                 if holds.next_back() == Some(true) {
                     return Err(format!("sent during a hold: {message:?}"));
@@ -74,6 +75,7 @@ fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
                 );
                 lines
             };
+
             let unheld = scenario.without(|step| step.what == Operation::Hold);
             same(&result(&unheld), &result(scenario)).map(|()| true)
         },
@@ -100,6 +102,7 @@ fn the_result_of_an_outdated_action_changes_nothing() {
             let mut world = World::new(scenario);
             let mut changed = scenario.clone();
             let mut applies = false;
+
             for (step, other) in scenario.steps.iter().zip(&mut changed.steps) {
                 world.simulation.advance(time(step.at));
                 if let Operation::Task(nth, result) = &mut other.what

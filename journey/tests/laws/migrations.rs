@@ -44,12 +44,14 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
                 way.list = Some((random.pick(&["all", "sequence"]), random_list(random)));
                 way.to = way.to.or(Some(1));
             }
+
             let mut next = scenario.journey.clone();
             let ways = next.stages.iter_mut().flat_map(|stage| &mut stage.ways);
             for (_, kinds) in ways.filter(|way| way.to.is_some()).flat_map(|way| &mut way.list) {
                 *kinds = random_list(random);
             }
             scenario.next = Some((next, Disguise::default()));
+
             let later = scenario.steps.split_off(scenario.steps.len().min(8));
             scenario.insert(random, 1, "a", Operation::Migrate);
             for step in later {
@@ -60,6 +62,7 @@ fn migrating_in_the_first_visit_is_like_starting_on_the_new_version() {
         |scenario| {
             let Some(index) = scenario.find(&Operation::Migrate) else { return Ok(false) };
             let Some((next, _)) = &scenario.next else { return Ok(false) };
+
             let mut direct = scenario.without(|step| step.what == Operation::Migrate);
             direct.journey = next.clone();
             let is_in_first_visit = |on: &Scenario| {

@@ -30,6 +30,7 @@ fn eventful(random: &mut Random) -> Scenario {
     const TASK: &str = "[{ task: { to: staff, title: Call, cancel_on_leave: true } }]";
     const EMAIL: &str =
         "[{ email: { to: ann@example.org, internal: false, subject: e, text: x } }]";
+
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
     let stages = &mut scenario.journey.stages;
     let last = stages.len() - 1;
@@ -58,6 +59,7 @@ fn eventful(random: &mut Random) -> Scenario {
             stage.ways.push(Way { to: Some(number + 1), list: None, keys: vec![keys.to_owned()] });
         }
     }
+
     let disguise = Disguise { renamed: random.one_in(2), padded: true, ..Disguise::default() };
     scenario.next = Some((scenario.journey.clone(), disguise));
     let history = Operation::History(vec![Row::random(random)], true);
@@ -118,7 +120,7 @@ fn set_names(scenario: &mut Scenario, names: &[&'static str]) {
 }
 
 #[test]
-fn stages_can_be_named_like_the_words_of_places() {
+fn stages_can_be_named_after_internal_path_keywords() {
     check_names(&Vec::from_iter(RESERVED.split(' ')));
 }
 

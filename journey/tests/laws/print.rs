@@ -18,6 +18,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
         tests.extend(next.text(*disguise).lines().map(|line| format!("    {line}\n")));
     }
     tests.push_str("tests:\n  - test: a broken law\n    customer: { id: a }\n    steps:\n");
+
     let mut world = World::new(scenario);
     for step in &scenario.steps {
         let messages = world.simulation.messages().len();
@@ -25,6 +26,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
         world.simulation.advance(time(step.at));
         let operation = operation(&world, scenario, step);
         world.step(step);
+
         let sent = world.simulation.messages()[messages..].iter().filter(|m| m.withdrawn.is_none());
         let mut expect = json!({ "sent": sent.map(|m| subject(&m.action)).collect::<Vec<_>>() });
         if let Some(active) = world.active(step.who) {
@@ -36,6 +38,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
         {
             expect["incident"] = ": ".into();
         }
+
         let at = time(step.at);
         let who = step.who;
         let _ = writeln!(
@@ -52,6 +55,7 @@ fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
         format!("signal: {}, data: {}, attributes: {}", row.kind, row.data, row.attributes)
     };
     let status = world.active(step.who).map(|active| active.status);
+
     let keys = match &step.what {
         Operation::Signal(row) => signal(row),
         Operation::Hold if status == Some(Status::Active) => "hold: test".to_owned(),

@@ -39,6 +39,7 @@ fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Resu
             continue;
         };
         customer.apply(&customer.change(signal, now.at));
+
         for moment in [
             now,
             Moment::of(signal, now.at),

@@ -64,6 +64,7 @@ fn the_result_of_an_awaited_action_is_a_fact() {
             ),
         ],
     );
+
     // An action's result from an earlier visit does not count for the current visit.
     check(
         SCORE,
@@ -113,7 +114,7 @@ fn a_failed_action_is_an_incident_and_a_signal() {
 }
 
 #[test]
-fn the_result_of_another_attempt_changes_nothing() {
+fn a_result_for_the_wrong_attempt_is_ignored() {
     let mut world = World::new(&[SCORE]);
     world.step("0s", r#"a.start {"who":"ann"}"#);
     let state = world.execution().clone();
@@ -132,7 +133,7 @@ fn the_result_of_another_attempt_changes_nothing() {
 }
 
 #[test]
-fn leaving_actions_outlive_the_execution() {
+fn leave_actions_stay_pending_after_the_execution_ends() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]
@@ -144,6 +145,7 @@ stages:
   - stage: end
     end: done
 "#;
+
     check(
         journey,
         &[
@@ -167,7 +169,7 @@ stages:
 }
 
 #[test]
-fn a_call_holds_up_what_follows_and_a_task_does_not() {
+fn a_call_blocks_later_actions_but_a_task_does_not() {
     let world = |first: &str| {
         let text = format!(
             r#"
@@ -271,7 +273,7 @@ stages:
 }
 
 #[test]
-fn within_one_list_the_next_waits_for_the_one_before() {
+fn actions_in_one_list_run_in_order() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]
@@ -285,6 +287,7 @@ stages:
   - stage: end
     end: done
 "#;
+
     let mut world = World::new(&[journey]);
     let ready = |world: &World| -> Vec<String> {
         let owed = sojourn_journey::executions::owed::ready(world.execution());
@@ -292,10 +295,12 @@ stages:
     };
     world.step("0s", "a.start");
     assert_eq!(ready(&world), ["stage/one/enter/0"]);
+
     world.step("1m", "retry first");
     assert_eq!(ready(&world), ["stage/one/enter/0"], "it is still owed, for later");
     world.step("2m", "a.up");
     assert_eq!(ready(&world), ["stage/one/enter/0", "stage/one/leave/0"]);
+
     world.step("3m", "failed first");
     assert_eq!(
         ready(&world),
@@ -305,7 +310,7 @@ stages:
 }
 
 #[test]
-fn one_delivery_that_fails_holds_up_its_own_list_and_nothing_else() {
+fn a_failing_action_blocks_only_its_own_list() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]
@@ -322,12 +327,14 @@ stages:
   - stage: end
     end: done
 "#;
+
     let compiled = crate::helper::compile(journey);
     let customer = Customer::new(key());
     let start = signal("a.start", "s1", at("0s"));
     let moment = Moment::of(&start, at("0s"));
     let events = enter(&compiled, 1, &customer, &start, None, 1, moment);
     let mut state = Execution::replay(&events).expect("a start");
+
     let decided = |state: &mut Execution, when: &str, input: Input<'_>| {
         let events =
             decide(&compiled, state, &customer, input, Moment::now(at(when))).expect("no refusal");
@@ -351,10 +358,12 @@ stages:
             .map(|o| (o.action.place.chars().last().expect("a place"), o.number))
             .collect()
     };
+
     round(&mut state, "1h");
     let [(_, stuck)] = free(&state)[..] else {
         panic!("one list, one action: {:?}", free(&state));
     };
+
     // The list's second action could not be rendered. The third waits for the first, which stays
     // pending for hours. Neither blocks the next round.
     round(&mut state, "2h");
@@ -369,6 +378,7 @@ stages:
     assert_eq!((first, place), (('0', stuck), '2'));
     done(&mut state, "2h", third);
     assert_eq!(free(&state), [('0', stuck)]);
+
     // In a new visit, all actions render and run in order, independently of the first visit.
     let again = signal(r#"a.again {"who":"ann"}"#, "s2", at("2h"));
     decided(&mut state, "2h", Input::Signal(&again));

@@ -98,6 +98,7 @@ fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Exe
         target: None,
         positions: &[&ours, &theirs].map(|execution| Position::of("w", execution)),
     };
+
     let adoption = adopt(catalog, &mut customer, &other, &[Arc::new(theirs)], &merge);
     let mut executions = vec![Arc::new(ours)];
     executions.extend(adoption.executions.clone());
@@ -107,6 +108,7 @@ fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Exe
         let index = usize::from(after.origin.is_some());
         executions[index] = Arc::new(after);
     }
+
     assert_eq!([executions[0].id("w"), executions[1].id("w")], ids);
     assert_ne!(executions[0].run, executions[1].run);
     (customer, executions)
@@ -135,6 +137,7 @@ fn the_reentry_rule_decides_which_runs_continue() {
     let late = ("3h", None);
     let early_over = ("1h", Some("2h"));
     let late_over = ("3h", Some("4h"));
+
     for (reentry, ours, theirs, expected) in [
         (again, early, late, ["active", "merged"]),
         (again, late, early, ["merged", "active"]),
@@ -151,6 +154,7 @@ fn the_reentry_rule_decides_which_runs_continue() {
         let into = side(&catalog, "crm", ours.0, ours.1);
         let from = side(&catalog, "visitor", theirs.0, theirs.1);
         let (customer, executions) = merge(&catalog, into, from);
+
         let case = format!("{reentry} {ours:?} {theirs:?}");
         assert_eq!(outcomes(&executions), expected, "{case}");
         let listed = customer.runs.iter().filter(|run| run.is_active()).count();

@@ -39,7 +39,7 @@ fn messages(text: &str) -> String {
 }
 
 #[test]
-fn a_file_has_defaults_and_names_what_it_reads() {
+fn a_parsed_audience_has_defaults_and_lists_the_data_it_reads() {
     let audience = parse(DORMANT);
     assert_eq!(audience.settle, Span::from_seconds(60));
     assert_eq!(Vec::from_iter(audience.signal_types()), ["app.login"]);
@@ -75,7 +75,7 @@ fn mistakes_in_a_file_are_reported_with_their_lines() {
 }
 
 #[test]
-fn a_condition_is_refused_if_its_changes_could_not_be_followed() {
+fn a_condition_is_rejected_if_membership_changes_cannot_be_tracked() {
     const NOW: &str = "must have `now` alone on one side";
     for (when, expected) in [
         ("plan == 'pro'", "write `customer.plan`"),
@@ -130,7 +130,7 @@ fn a_test_file_takes_audiences_from_files_from_itself_or_from_its_caller() {
 }
 
 #[test]
-fn a_test_never_passes_for_lack_of_an_audience() {
+fn a_test_file_with_a_missing_or_invalid_audience_is_rejected() {
     for (top, expected) in [
         ("", "the journey uses the audience `dormant`, which is not defined"),
         ("audiences: [gone.yaml]", "1:13: `audiences`: gone.yaml cannot be read"),

@@ -23,12 +23,14 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
             world.simulation.put_audience(audience.clone()).unwrap();
         }
         world.step(later, "wait");
+
         let customer = world.simulation.customer(&key()).expect("a record");
         let verdict = audience.verdict(customer, at(later));
         let is_member = customer.audiences.is_member(audience.key(), at(later));
         assert_eq!(is_member, verdict == Verdict::Member, "{when}");
         verdict
     });
+
     assert_eq!(before, after, "{when}");
     match before {
         Verdict::Member => "yes",
@@ -40,7 +42,7 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
 
 /// The console generates this condition for its *is in the next* operator.
 #[test]
-fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
+fn a_next_days_condition_matches_today_but_not_a_past_time() {
     let pattern = "T - duration('7d') <= now && (T > now || T.getHours() + T.getMinutes() + T.getSeconds() == 0 && T + duration('1d') > now)";
     let when = pattern.replace('T', "timestamp(customer.x)");
     let moment = at("2d").to_string();
@@ -56,7 +58,7 @@ fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
 }
 
 #[test]
-fn attributes_are_read_by_their_meaning() {
+fn audience_conditions_coerce_text_and_treat_null_as_missing() {
     for (when, value, expected) in [
         ("has(customer.x)", "null", "no"),
         ("has(customer.x.y)", r#"{"y":null}"#, "no"),
@@ -88,6 +90,7 @@ fn attributes_are_read_by_their_meaning() {
         let signals = [format!(r#"crm.set attributes={{"x":{value}}}"#)];
         assert_eq!(verdict("", when, &signals, "1h"), expected, "{when}: {value}");
     }
+
     let signals = ["a.b", r#"a.b attributes={"timezone":"UTC"}"#].map(String::from);
     assert_eq!(verdict("", "has(customer.time_zone)", &signals, "1h"), "yes");
 }
@@ -170,6 +173,7 @@ fn an_email_rules_a_customer_out_only_if_nothing_else_could_admit_them() {
         world.simulation.put_audience(audience.clone()).unwrap();
         world.step("0s", "a.order");
         world.step("0s", "email.opened");
+
         let customer = world.simulation.customer(&key()).expect("a record");
         let found = audience.rules_out_by_email(customer, at("2d"));
         assert_eq!(found, expected, "{when}");

@@ -33,7 +33,7 @@ const ENTER: (&str, &str, &str, &str) =
     ("0s", "a.start", "started one", "start one 1 | arm one/1 5d | do one/enter/0");
 
 #[test]
-fn an_override_runs_leaving_and_entering_actions_and_the_transitions_when_asked() {
+fn an_override_runs_stage_actions_and_optionally_transition_actions() {
     check(
         J,
         &[
@@ -62,7 +62,7 @@ fn an_override_runs_leaving_and_entering_actions_and_the_transitions_when_asked(
 }
 
 #[test]
-fn a_command_is_refused_with_what_would_be_accepted() {
+fn an_invalid_command_is_refused_with_the_valid_alternatives() {
     check(
         J,
         &[
@@ -181,7 +181,7 @@ fn a_held_journey_holds_all_its_executions_until_it_is_released() {
 }
 
 #[test]
-fn stop_ends_without_actions() {
+fn stopping_an_execution_runs_no_actions() {
     let world =
         check(J, &[ENTER, ("1m", "stop", "", "stopped one - by ann"), ("2m", "a.up", "ended", "")]);
     let state = world.execution();

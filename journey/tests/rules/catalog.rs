@@ -117,6 +117,7 @@ fn without_a_live_version_signals_still_reach_existing_runs() {
 fn a_record_keeps_the_latest_run_of_each_instance() {
     use sojourn_journey::executions::event::{Event, EventKind};
     use sojourn_journey::executions::execution::Status;
+
     let mut customer = inside();
     let event = |number, what| Event { number, at: at("2h"), occurred: at("2h"), what };
     let by = |t: &str| t.to_owned();
@@ -129,6 +130,7 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
         &event(2, EventKind::Resumed { actor: by("ann"), reason: by("why") }),
     );
     assert_eq!(customer.runs[0].status, Status::Active);
+
     let ended = EventKind::Ended {
         status: Status::Exited,
         stage: by("one"),
@@ -138,6 +140,7 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
     };
     customer.note("j", None, 1, &event(3, ended.clone()));
     assert_eq!((customer.runs[0].status, customer.runs[0].ended), (Status::Exited, Some(at("2h"))));
+
     for run in 2..5 {
         let started = EventKind::Started {
             journey: by("j"),
@@ -166,11 +169,12 @@ stages:
 "#;
 
 #[test]
-fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
+fn a_full_record_drops_the_earliest_ended_runs_and_never_reuses_run_numbers() {
     use sojourn_journey::data::time::Span;
     use sojourn_journey::executions::event::{Event, EventKind};
     use sojourn_journey::executions::execution::Status;
     use sojourn_journey::limits::RUNS;
+
     let mut customer = Customer::new(key());
     let note = |customer: &mut Customer, instance: &str, run, second, what| {
         let time = at("0s").plus(Span::from_seconds(second));
@@ -192,6 +196,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
         by: None,
         lapsed: None,
     };
+
     // The oldest run stays active. The others end in the reverse of the order in which they
     // started.
     note(&mut customer, "active", 1, 0, started("active", 1));
@@ -206,6 +211,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
         note(&mut customer, &n.to_string(), run_of(n), second, ended());
     }
     assert_eq!((customer.runs.len(), customer.forgotten), (RUNS, 0));
+
     let has = |customer: &Customer, instance: &str| {
         customer.runs.iter().any(|r| r.instance.as_deref() == Some(instance))
     };
@@ -215,6 +221,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert_eq!((customer.runs.len(), customer.forgotten), (RUNS, 7));
     assert!(!has(&customer, &last), "it ended first");
     assert!(has(&customer, "active") && has(&customer, "new") && has(&customer, "1"));
+
     for n in 0..3 * RUNS {
         let name = format!("more{n}");
         let second = 2_000 + n as i64;

@@ -93,13 +93,14 @@ fn an_attribute_change_wakes_the_receiving_execution() {
             "do one/leave/0 | one>late 2 (signal one/4) | completed late late",
         )],
     ];
+
     for steps in cases {
         check(CARE, &[&[ENTER], steps].concat());
     }
 }
 
 #[test]
-fn an_identifier_that_becomes_known_wakes_too() {
+fn a_new_identifier_wakes_the_execution() {
     check(
         CARE,
         &[
@@ -157,6 +158,7 @@ fn the_other_instances_of_the_customer_wake_too_in_the_same_decision() {
             ),
         ],
     );
+
     check(
         &orders(),
         &[
@@ -183,7 +185,7 @@ fn a_hundred_instances_take_part_in_one_decision() {
 }
 
 #[test]
-fn journeys_that_do_not_ask_about_the_customer_are_not_tried() {
+fn a_customer_change_skips_journeys_that_do_not_read_the_customer() {
     let deaf = r#"
 journey: deaf
 instance_key: signal.data.order
@@ -215,6 +217,7 @@ fn customer_changes_during_a_hold_apply_on_resume() {
         ),
         ("1h", "hold", "", "held ann"),
     ];
+
     let cases: [&[Step<'_>]; 3] = [
         &[
             (
@@ -257,9 +260,11 @@ fn customer_changes_during_a_hold_apply_on_resume() {
             ),
         ],
     ];
+
     for steps in cases {
         check(&journey, &[&start, steps].concat());
     }
+
     // A signal for the held execution itself is queued.
     check(
         CARE,

@@ -116,6 +116,7 @@ fn schedules_follow_the_calendar() {
         ("offset: -3d", "2026-01-07", "never"),
         ("at: '09:00'", "--05-17", "never"),
     ];
+
     for (keys, date, expected) in table {
         let attributes =
             format!(r#"{{"d":"{date}","zone":"Europe/Berlin","typo":"Europe/Berlni"}}"#);
@@ -131,7 +132,7 @@ fn schedules_follow_the_calendar() {
 }
 
 #[test]
-fn a_stored_date_keeps_its_day() {
+fn every_supported_date_format_gives_the_same_day() {
     let next = |value: &str| {
         let keys = "every: year, at: '09:00', zone: America/Los_Angeles";
         Record::new(keys, &format!(r#"{{"d":{value}}}"#)).next()
@@ -157,6 +158,7 @@ fn a_stored_date_keeps_its_day() {
     for value in values.iter().map(String::as_str).chain(numbers) {
         assert_eq!(next(value), "2026-05-17T16:00:00Z", "{value}");
     }
+
     let unreadable = [
         "",
         "soon",
@@ -230,7 +232,7 @@ fn an_edit_never_fires_a_date_twice_in_its_period() {
 }
 
 #[test]
-fn a_due_date_survives_only_while_it_is_right() {
+fn an_overdue_date_stays_armed_only_while_it_matches_the_attribute() {
     const DUE: &str = "2026-03-01T09:00:00Z";
     const LATER: &str = "2026-03-01T09:05:00Z";
     let mut record = Record::new(YEARLY, r#"{"d":"1990-03-01"}"#);
@@ -366,7 +368,7 @@ stages:
 }
 
 #[test]
-fn mistakes_are_errors() {
+fn invalid_date_entry_rules_are_rejected() {
     for (keys, expected) in [
         ("every: week", "expected year or month"),
         ("offset: soon", "not a valid duration"),
@@ -393,7 +395,7 @@ fn mistakes_are_errors() {
 }
 
 #[test]
-fn a_cap_keeps_its_count_when_other_rules_come_and_go() {
+fn a_cap_keeps_its_count_when_other_rules_are_added_or_removed() {
     // The rules fire 30 and 14 days before the date, and one customer uses up the 30-day rule's
     // cap. After the rules are edited, a second customer becomes due on the same day.
     for cap in ["per_day: 1", "per_day: 9, at_most: 1"] {
@@ -402,6 +404,7 @@ fn a_cap_keeps_its_count_when_other_rules_come_and_go() {
             let rules = Vec::from_iter(days.iter().map(rule)).join(", ");
             format!("{{ journey: j, entry: [{rules}], stages: [{{ stage: a, end: done }}] }}")
         };
+
         for (edits, date, enters) in [
             (vec![vec![14]], "01-19", true),
             (vec![vec![14, 30]], "01-19", true),
@@ -419,6 +422,7 @@ fn a_cap_keeps_its_count_when_other_rules_come_and_go() {
             }
             world.step("3h", &format!(r#"a.set of=bo attributes={{"d":"2026-{date}T12:00:00Z"}}"#));
             world.step("5h", "wait");
+
             let runs = world.simulation.executions().count();
             assert_eq!(runs, 1 + usize::from(enters), "{cap}: {edits:?} {date}");
         }

@@ -50,7 +50,7 @@ const CONVERTED: (Status, Option<&str>, usize) = (Status::Exited, Some("converte
 const OFFERED: (Status, Option<&str>, usize) = (Status::Completed, Some("lost"), 2);
 
 #[test]
-fn late_and_imported_data_exits_after_settle_without_actions() {
+fn leaving_through_late_or_imported_data_exits_silently_after_the_settle_period() {
     for history in [false, true] {
         let mut world = invited(OFFER, "free");
         let mut upgrade = signal(LATE_UPGRADE, "upgrade", at("3d1h"));
@@ -88,7 +88,7 @@ fn a_held_run_exits_before_its_overdue_timer() {
 }
 
 #[test]
-fn a_notice_that_an_outage_drops_still_exits() {
+fn a_run_exits_even_if_an_outage_drops_the_leave_notice() {
     let mut world = invited(&OFFER.replace("1d", "9d"), "free");
     world.step("3d1h", r#"a.set attributes={"plan":"pro"}"#);
     world.simulation.skip_to(at("5d"));
@@ -96,7 +96,7 @@ fn a_notice_that_an_outage_drops_still_exits() {
 }
 
 #[test]
-fn an_edit_exits_at_the_next_move_unless_it_is_undone() {
+fn a_run_excluded_by_an_audience_edit_exits_at_its_next_move_unless_reverted() {
     let exited = (Status::Exited, None, 0);
     for (plan, next, expected) in [
         ("typo", "wait", exited),
@@ -151,6 +151,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
     let conditional =
         joining.replace("leaves: free", "leaves: free, when: customer.plan != 'staff'");
     let members = offer.replace("on: a.start", "on: a.set, when: in_audience('free')");
+
     for (journey, plan, then, next, expected) in [
         (&mixed, "free", LATE_UPGRADE, "a.asked", Status::Exited),
         (&mixed, "team", "a.start", "a.asked", Status::Completed),
@@ -178,6 +179,7 @@ fn a_customer_who_joined_and_left_before_the_upgrade_exits_at_the_next_move() {
         for notice in world.simulation.notices().iter().filter(|notice| !notice.parts.is_empty()) {
             fill.add(&notice.signal.kind, notice.at, None);
         }
+
         for is_swept in [false, true] {
             let context = Context {
                 workspace: "default",

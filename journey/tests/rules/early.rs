@@ -20,7 +20,7 @@ stages:
 const BOOKED: &str = r#"Bank.Transfer.changed {"state":"booked"}"#;
 
 #[test]
-fn an_attribute_is_remembered_whichever_journeys_there_are() {
+fn an_attribute_is_stored_regardless_of_the_published_journeys() {
     let trip = "journey: trip\nentry: [{ on: a.booked }]\nstages:\n  - stage: one\n    transitions: [{ to: gold, when: 'customer.level == \"gold\"' }]\n  - { stage: gold, end: done }\n";
     let news = "journey: news\nentry: [{ on: a.joined }]\nstages: [{ stage: in, end: done }]\n";
     for journeys in [&[trip][..], &[trip, news]] {
@@ -102,7 +102,7 @@ fn the_newest_early_fact_wins_and_keeps_its_event_time() {
 }
 
 #[test]
-fn a_signal_that_only_names_a_customer_leaves_none() {
+fn a_signal_with_only_identifiers_creates_no_customer() {
     let world = check_all(&[PARCEL], &[("0s", "x.y and=phone:12", "no_match", "")]);
     assert!(world.simulation.customer(&crate::helper::key()).is_none());
 }
@@ -121,6 +121,7 @@ fn why_names_a_fact_that_came_too_early() {
         assert_eq!(is_early, money == BOOKED);
         explained.ways[0].text.clone()
     };
+
     let unknown =
         r#"to `sent`: waits until `Bank.Transfer.state == "booked"` (Bank.Transfer.state "#;
     let early = "came too early, at 2026-01-05T08:30:00Z); facts count from ";

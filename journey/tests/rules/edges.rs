@@ -85,11 +85,13 @@ fn facts_may_reach_their_individual_and_total_size_limits() {
         let text = "x".repeat(letters);
         world.step("1m", &format!(r#"{DEAL} {{"{name}":"{text}"}}"#)).0
     };
+
     // Measure a value's fixed overhead.
     assert_eq!(send(&mut world, "f0", 1), "recorded");
     let own = world.execution().facts["Crm.Deal.f0"].value.size() - 1;
     assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own), "recorded");
     assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own + 1), "unmatched");
+
     let mut next = 1;
     while limits::STATE_BYTES - world.execution().size() > limits::FACT_BYTES {
         assert_eq!(send(&mut world, &format!("f{next}"), 3_900), "recorded");
@@ -101,6 +103,7 @@ fn facts_may_reach_their_individual_and_total_size_limits() {
     assert_eq!(send(&mut world, &last, left + 1), "unmatched");
     assert_eq!(send(&mut world, &last, left), "recorded");
     assert_eq!(world.execution().size(), limits::STATE_BYTES);
+
     // A replacement reuses the space of the old value.
     let other = format!(r#"{DEAL} {{"f1":"{}"}}"#, "y".repeat(3_900));
     assert_eq!(world.step("2m", &other).0, "recorded");
@@ -171,7 +174,7 @@ fn the_latest_failed_actions_are_kept_up_to_the_limit() {
 }
 
 #[test]
-fn a_delay_at_a_field_is_armed_again_only_when_its_time_changes() {
+fn a_field_delay_is_rearmed_only_when_its_time_changes() {
     let journey = stage(
         "    transitions:\n      - { to: two, after: 9d }\n      - { to: end, after: { field: Crm.Deal.Due, offset: -1d } }\n      - { to: two, when: 'Crm.Deal.Won == true' }",
     );
@@ -242,7 +245,7 @@ fn an_ended_execution_waits_for_nothing() {
 }
 
 #[test]
-fn signals_wait_up_to_their_limit_of_bytes() {
+fn signals_are_queued_up_to_the_byte_limit() {
     let mut world = World::new(&[&stage("    transitions: [{ to: end, on: a.end }]")]);
     world.step("0s", "a.start");
     world.step("1m", "hold");
@@ -295,7 +298,7 @@ fn a_completed_sequence_is_reevaluated_on_its_last_signal_type() {
 }
 
 #[test]
-fn an_absence_that_caused_no_move_begins_again_in_another_round() {
+fn an_absent_trigger_that_caused_no_move_can_start_a_new_period() {
     let journey = stage(
         "    transitions: [{ to: end, absent: m.replied, after: m.opened, within: 2d, when: 'Crm.Deal.Won == true' }]",
     );
@@ -310,7 +313,7 @@ fn an_absence_that_caused_no_move_begins_again_in_another_round() {
 }
 
 #[test]
-fn a_fact_may_lie_deep_in_the_data() {
+fn a_fact_can_be_read_from_nested_data() {
     let journey = stage("    transitions: [{ to: two, when: 'Crm.Deal.Home.City == \"Oslo\"' }]");
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
@@ -360,7 +363,7 @@ fn conditions_are_evaluated_after_the_last_queued_input() {
 }
 
 #[test]
-fn after_a_move_by_time_conditions_are_tried() {
+fn conditions_are_evaluated_after_a_timed_move() {
     let journey = stage("    transitions: [{ to: two, after: 1d }]")
         .replace("on: a.back", "on: a.back }, { to: end, when: 'Crm.Deal.Won == true'");
     let steps = [

@@ -128,7 +128,7 @@ fn a_signal_about_an_email_moves_only_the_instance_that_sent_it() {
 }
 
 #[test]
-fn of_concurrent_runs_only_the_sender_moves() {
+fn an_email_signal_moves_only_the_concurrent_run_that_sent_it() {
     let opened = r#"email.opened {"journey":"j","instance":null,"run":2}"#;
     let world = check(
         &reader("j", "reentry: { mode: concurrent }"),

@@ -43,7 +43,7 @@ fn an_unknown_customer_without_an_entry_rule_gets_no_match() {
 }
 
 #[test]
-fn the_entry_signal_sets_variables_opens_no_transition_that_names_it_and_rule_5_runs() {
+fn the_entry_signal_sets_variables_and_fires_only_automatic_transitions() {
     check(
         &journey(""),
         &[(
@@ -76,7 +76,7 @@ fn an_active_execution_gets_the_signal_and_no_entry_rule_is_tried() {
 }
 
 #[test]
-fn re_entry() {
+fn the_reentry_mode_decides_whether_a_customer_can_start_again() {
     let up = ("1h", "a.up", "moved one -> two", "*");
     let start = ("0s", r#"a.start {"kind":"x"}"#, "started one", "start one 1");
     // By default, a customer can re-enter as soon as the previous run has ended.
@@ -84,6 +84,7 @@ fn re_entry() {
         &journey(""),
         &[start, up, ("2h", r#"a.start {"kind":"x"}"#, "started one", "start one 2")],
     );
+
     check(
         &journey("reentry: { mode: never }"),
         &[
@@ -93,6 +94,7 @@ fn re_entry() {
             ("3h", "a.up", "ended", ""),
         ],
     );
+
     check(
         &journey("reentry: { mode: after_exit, wait: 1d }"),
         &[
@@ -102,6 +104,7 @@ fn re_entry() {
             ("25h", r#"a.start {"kind":"x"}"#, "started one", "start one 2"),
         ],
     );
+
     // With concurrent re-entry, active runs get the signal and entry rules apply too.
     check(
         &journey("reentry: { mode: concurrent }"),
@@ -169,6 +172,7 @@ stages:
   - stage: end
     end: done
 "#;
+
     let cases = [
         // The entry signal cannot also trigger an exit.
         ("open", "start one 1 | fact A.Deal.state=\"open\" | do one/enter/0"),
@@ -181,6 +185,7 @@ stages:
             "start one 1 | fact A.Deal.state=\"won\" | do one/enter/0 | do one/leave/0 | one>end 2 (condition one/0) | completed end done",
         ),
     ];
+
     for (state, events) in cases {
         let signal = format!(r#"A.Deal.opened {{"state":"{state}"}}"#);
         check(journey, &[("0s", &signal, "started", events)]);

@@ -63,7 +63,7 @@ fn dates_follow_the_journeys_zone_and_include_the_last_day() {
 }
 
 #[test]
-fn a_full_rule_leaves_the_signal_to_the_next_and_only_entries_take_places() {
+fn a_rule_at_its_cap_falls_through_and_only_entries_count_towards_it() {
     let text = journey("{ on: a.join, stage: registered, at_most: 2 }, { on: a.join, at_most: 1 }");
     let checked = Journey::compile(&text, &Known::default()).expect("a journey");
     assert!(checked.warnings.is_empty(), "{:?}", checked.warnings);
@@ -82,7 +82,7 @@ fn a_full_rule_leaves_the_signal_to_the_next_and_only_entries_take_places() {
 }
 
 #[test]
-fn mistakes_are_errors() {
+fn invalid_entry_options_are_rejected() {
     for (keys, expected) in [
         ("stage: registerd", "there is no stage `registerd`"),
         ("from: tomorrow", "`tomorrow` is not a date or time"),

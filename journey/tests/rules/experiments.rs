@@ -39,7 +39,7 @@ fn report(journey: &Compiled, groups: &[(u64, u64)]) -> Period {
 }
 
 #[test]
-fn the_interval_follows_the_formula() {
+fn the_confidence_interval_matches_the_formula() {
     let period = report(&journey(&[50, 50]), &[(10_000, 1_000), (10_000, 1_300)]);
     assert_eq!(period.groups[0].difference, None);
     let difference = period.groups[1].difference.expect("a comparison");
@@ -115,7 +115,7 @@ fn winners(rates: [f64; 2]) -> Vec<String> {
 }
 
 #[test]
-fn daily_looks_rarely_name_a_false_winner_and_find_a_real_lift() {
+fn daily_checks_detect_a_real_lift_and_rarely_name_a_false_winner() {
     let false_winners = winners([0.10, 0.10]).len();
     let found = winners([0.10, 0.13]).iter().filter(|w| *w == "b").count();
     // Written directly, because the harness hides what a passing test prints.
@@ -151,7 +151,7 @@ fn the_interval_of_a_metric_follows_the_formula() {
 }
 
 #[test]
-fn daily_looks_at_revenue_rarely_find_a_false_difference() {
+fn daily_revenue_checks_rarely_find_a_false_difference() {
     // One customer in ten buys, for an exponentially distributed amount. Both groups gain 50
     // customers a day for 100 days.
     let finds_one = |mut seed: u64| {

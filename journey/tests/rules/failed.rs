@@ -68,7 +68,7 @@ fn a_retried_action_is_pending_again_and_its_result_causes_a_move() {
 }
 
 #[test]
-fn a_new_key_is_the_number_of_the_retry_and_stays_for_its_attempts() {
+fn a_retry_with_a_new_key_uses_its_event_number_for_every_attempt() {
     let mut world = failed_once();
     let next = world.execution().next;
     let (_, events) = world.step("2m", "again+ score");
@@ -243,6 +243,7 @@ stages:
   - stage: end
     end: done
 "#;
+
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     let most = limits::FAILED_ACTIONS;
@@ -250,6 +251,7 @@ stages:
         let (_, events) = world.step(&format!("{minute}m"), "failed ping");
         assert!(!events.contains("skipped"), "{events}");
     }
+
     let oldest = world.execution().failed[0].number;
     let (_, events) = world.step(&format!("{}m", most + 1), "failed ping");
     assert!(events.contains(&format!("skipped {oldest} by sojourn")), "{events}");
@@ -290,7 +292,7 @@ stages:
 }
 
 #[test]
-fn why_names_what_is_to_be_retried_or_skipped() {
+fn why_lists_the_failed_actions() {
     let world = failed_once();
     let compiled = crate::helper::compile(SCORE);
     let customer = world.simulation.customer(&crate::helper::key()).expect("a customer");

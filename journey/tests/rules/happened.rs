@@ -130,7 +130,7 @@ fn a_saved_template_cannot_use_happened() {
 }
 
 #[test]
-fn lint_explains_mistakes() {
+fn lint_explains_misuse_of_happened() {
     for (transition, expected) in [
         ("when: happened()", "takes a signal type"),
         ("when: happened('a' + 'b')", "takes a signal type"),

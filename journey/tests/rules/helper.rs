@@ -87,6 +87,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
         trace: None,
         address_time: None,
     };
+
     if rest.starts_with('{') {
         let end = rest.find("} ").map_or(rest.len(), |i| i + 1);
         signal.data = map(&rest[..end]);
@@ -178,6 +179,7 @@ impl World {
         let now = at(when);
         assert!(self.simulation.clock() <= Some(now), "steps go forward: {when} {what}");
         self.simulation.advance(now);
+
         let (word, rest) = what.split_once(' ').unwrap_or((what, ""));
         let answer = match word {
             "wait" => String::new(),
@@ -230,6 +232,7 @@ impl World {
                 answer(&self.simulation.signal(&signal))
             }
         };
+
         (answer, self.log.take().join(" | "))
     }
 

@@ -201,7 +201,7 @@ const LAPSES: &str = "fire trial/1 | trial>lapsed 2 (timer trial/1) | arm lapsed
                       skipped history import";
 
 #[test]
-fn a_row_in_time_beats_its_overdue_timer_however_late_it_is_imported() {
+fn a_row_dated_before_a_timer_is_applied_first_however_late_it_is_imported() {
     let paid = "trial>paid 2 (signal trial/0) | do paid/enter/0 | completed paid converted | skipped history import";
     let steps = [SIGNUP, ("wait 500d", ""), ("row 7d a.paid", paid), ("end", "")];
     let owner = check(TRIAL, "400d", &steps);
@@ -226,7 +226,7 @@ fn overdue_timers_fire_silently_and_a_future_one_acts_on_time() {
 }
 
 #[test]
-fn a_live_signal_acts_for_itself_and_not_for_the_past() {
+fn a_live_signal_runs_its_own_actions_but_not_those_of_imported_history() {
     let paid = format!(
         "{LAPSES} | lapsed>paid 3 (signal lapsed/0) | do paid/enter/0 | completed paid converted"
     );
@@ -235,7 +235,7 @@ fn a_live_signal_acts_for_itself_and_not_for_the_past() {
 }
 
 #[test]
-fn the_wait_for_reentry_follows_the_rows() {
+fn the_reentry_wait_uses_the_times_of_imported_rows() {
     let again = "start trial 2 | arm trial/1 39d | do trial/enter/0 | skipped history import";
     let steps = [
         SIGNUP,
@@ -430,6 +430,7 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
     let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);
     let mut world = World::new(&[journey]);
     let mut owner = Owner::new(journey, &now);
+
     world.step("1h", first);
     owner.step(&format!("row 1h {first}"));
     if held {
@@ -446,6 +447,7 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
     if held {
         owner.step("resume");
     }
+
     let expected: Vec<Execution> = world.simulation.executions().map(comparable).collect();
     assert_eq!(owner.runs.iter().map(comparable).collect::<Vec<_>>(), expected);
     // `Owner` bypasses the `turn` module, which records the signal that ended a run, so ignore that
@@ -455,6 +457,7 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
         run.past.ended_by = None;
     }
     assert_eq!(*owner.customer, customer);
+
     let mut tally = Tally::default();
     for state in &expected {
         let events = world.events().into_iter().filter(|(key, _)| key.run == state.run);

@@ -83,7 +83,7 @@ fn the_period_can_be_business_time() {
 }
 
 #[test]
-fn a_signal_can_restart_it_and_trigger_another_transition() {
+fn a_signal_can_restart_the_idle_period_and_trigger_another_transition() {
     let steps = [("0s", "a.start"), ("3d", "a.login")];
     for (other, visit, expected) in [
         ("{ on: a.login, do: [log: hello] }", 1, vec![at("17d")]),
@@ -124,7 +124,7 @@ fn a_condition_may_become_true_later_unless_the_customer_has_returned() {
 }
 
 #[test]
-fn without_to_it_acts_once_per_visit() {
+fn an_idle_transition_without_a_target_acts_once_per_visit() {
     let text = journey("{ idle: a.login, for: 1d, do: [log: quiet] }, { to: end, on: a.end }");
     let world = world(&text, &[("0s", "a.start"), ("2d", "a.login"), ("9d", "wait")]);
     assert_eq!((world.bodies().len(), due(&world)), (1, vec![]));
@@ -237,7 +237,7 @@ fn repairing_time_counts_a_signal_from_the_future_as_of_now() {
 }
 
 #[test]
-fn it_is_explained_drawn_and_gated() {
+fn idle_appears_in_why_and_diagrams_and_needs_its_feature() {
     let text = journey(IDLE);
     let world = world(&text, &[("0s", "a.start"), ("1d", "a.login")]);
     let until = at("15d");
@@ -256,7 +256,7 @@ fn it_is_explained_drawn_and_gated() {
 }
 
 #[test]
-fn mistakes_are_reported() {
+fn invalid_idle_triggers_are_reported() {
     for (keys, expected) in [
         ("idle: a.b", "`idle` needs `for`"),
         ("idle: a.b, within: 1d", "`within` applies only to"),

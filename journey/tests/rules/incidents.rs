@@ -114,7 +114,7 @@ fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
 }
 
 #[test]
-fn clearing_settles_what_failed_and_what_keeps_failing() {
+fn clearing_an_incident_skips_failed_and_still_retrying_actions() {
     let mut world = begun();
     for minute in 1..=8 {
         world.step(&format!("{minute}m"), "retry ping");

@@ -45,7 +45,7 @@ fn only_an_entry_from_before_the_ending_is_refused() {
 }
 
 #[test]
-fn the_ending_needs_the_senders_time_and_level_10() {
+fn late_entries_are_refused_only_at_level_10_after_a_timestamped_ending() {
     for (time, level) in [(None, 10), (Some(at("2h")), 9)] {
         let mut world = after(CART, &["wait"]);
         let mut order = signal("order.placed", "order", at("2h"));
@@ -57,7 +57,7 @@ fn the_ending_needs_the_senders_time_and_level_10() {
 }
 
 #[test]
-fn an_imported_ending_counts() {
+fn an_entry_older_than_an_imported_ending_is_refused() {
     let mut world = after(CART, &["wait"]);
     let mut order = signal("order.placed", "order", at("90m"));
     order.history = true;

@@ -70,7 +70,7 @@ fn settings_are_validated_and_may_only_grow() {
 }
 
 #[test]
-fn junk_is_dropped_and_the_strongest_identifier_leads() {
+fn junk_identifiers_are_dropped_and_the_strongest_comes_first() {
     let settings = settings();
     for junk in ["NULL", "\"undefined\"", "'NaN'", "[object Object]", "-1", "0", "0000-00", "\"\""]
     {

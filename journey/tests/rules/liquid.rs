@@ -61,7 +61,7 @@ fn check(table: &str) {
 }
 
 #[test]
-fn tags_mean_what_they_mean_in_liquid() {
+fn tags_behave_as_in_standard_liquid() {
     check(
         r#"
         {% if customer.plan == "pro" %}a{% elsif customer.n > 2 %}b{% else %}c{% endif %} => b
@@ -110,7 +110,7 @@ fn conditions_treat_a_missing_value_as_nil() {
 }
 
 #[test]
-fn filters_mean_what_they_mean_in_liquid() {
+fn filters_behave_as_in_standard_liquid() {
     check(
         r#"
         {{ customer.name | split: " " | last | prepend: "é" | capitalize }} => Élee
@@ -181,7 +181,7 @@ fn placeholders_keep_their_meaning_with_or_without_tags_around_them() {
 }
 
 #[test]
-fn values_stay_text_and_are_encoded_once() {
+fn inserted_values_are_escaped_exactly_once() {
     let table = r#"
         {% capture a %} <b>{{ customer.typed }}</b>{% endcapture %}{{ a | strip }} => <b>&lt;i&gt;a &amp; b&lt;/i&gt;</b>
         {% capture a %}<hr>{% endcapture %}{{ a | append: customer.note }} => <hr>x<br>&lt;y&gt;
@@ -206,6 +206,7 @@ fn values_stay_text_and_are_encoded_once() {
         {{ "<b>n=" | append: customer.name | append: "</b>" | strip }} => &lt;b&gt;n=Ann Lee&lt;/b&gt;
         {% capture a %}{{ customer.script }}{% endcapture %}<a href="{{ a }}"> => <a>
     "#;
+
     for (text, expected) in rows(table) {
         let marked = with_scope(ANN, |scope| parse(&text).mark(&Base::default(), scope)).unwrap();
         assert_eq!(marked.fill_html(&marked.text).unwrap().html, expected, "{text}");
@@ -213,7 +214,7 @@ fn values_stay_text_and_are_encoded_once() {
 }
 
 #[test]
-fn a_refusal_has_the_line_and_an_alternative() {
+fn a_syntax_error_gives_the_line_and_suggests_a_fix() {
     let table = r#"
         {% if a %}⏎b => add `{% endif %}`
         {% if a }b{% endif } => close the tag
@@ -246,6 +247,7 @@ fn a_refusal_has_the_line_and_an_alternative() {
         ${Leads.Last Name} => customer.last_name
         {contactfield=city} => customer.NAME
     "#;
+
     for (text, alternative) in rows(table) {
         let refused =
             Template::parse_as(&format!("Grüße\n\n{text}"), Syntax::Liquid).expect_err(&text);

@@ -59,7 +59,7 @@ fn a_date_trigger_can_use_a_zone_and_weekdays() {
 }
 
 #[test]
-fn a_missing_or_invalid_zone_means_the_journeys() {
+fn a_missing_or_invalid_zone_falls_back_to_the_journey_zone() {
     let text = format!("zone: Europe/Amsterdam\n{}", after(TOMORROW));
     for start in ["a.start", r#"a.start attributes={"tz":"Mars/Base"}"#] {
         let world = world(&text, &[("0s", start)]);
@@ -80,7 +80,7 @@ fn a_running_wait_follows_the_zone_but_never_into_the_past() {
 }
 
 #[test]
-fn a_wait_that_has_ended_stays_over_in_another_zone() {
+fn a_zone_change_does_not_restart_an_elapsed_wait() {
     let text = journey(&format!("{{ to: end, after: {TOMORROW}, when: customer.ready }}"));
     let ready = r#"b.done attributes={"ready":true}"#;
     let world = world(&text, &[("0s", IN_TOKYO), ("17h", TO_NEW_YORK), ("18h", ready)]);
@@ -103,7 +103,7 @@ fn a_repeat_runs_once_on_each_of_its_weekdays() {
 }
 
 #[test]
-fn mistakes_are_reported() {
+fn invalid_zones_and_weekdays_are_reported() {
     for (wait, expected) in [
         ("{ days: 1, weekdays: [] }", "would never end"),
         ("{ weekdays: [monday] }", "not a day of the week"),

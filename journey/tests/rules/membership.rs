@@ -124,7 +124,7 @@ fn assert_quiet(world: &mut World) {
 }
 
 #[test]
-fn unknown_values_and_errors_exclude() {
+fn an_unknown_or_failing_condition_excludes_the_customer() {
     const NAMED: &str = r#"crm.updated attributes={"name":"Ada"}"#;
     for when in ["customer.plan != 'pro'", "!(customer.plan == 'pro')"] {
         let mut world = world(when);
@@ -245,7 +245,7 @@ fn a_change_that_is_undone_within_settle_is_never_announced() {
 }
 
 #[test]
-fn a_put_is_quiet_and_fills_its_periods_from_earlier_signals() {
+fn saving_an_audience_backfills_from_history_and_sends_no_notices() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
     world.step("1d", r#"shop.order {"total":70}"#);
@@ -262,7 +262,7 @@ fn a_put_is_quiet_and_fills_its_periods_from_earlier_signals() {
 }
 
 #[test]
-fn a_record_that_the_sweep_reaches_late_is_evaluated_as_of_the_put() {
+fn a_record_swept_late_is_evaluated_as_of_when_the_audience_was_saved() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
     world.step("13d23h", "wait");
@@ -285,7 +285,7 @@ fn an_edit_keeps_a_pending_notice_only_if_it_still_holds() {
 }
 
 #[test]
-fn a_signal_over_a_day_old_is_quiet() {
+fn a_signal_over_a_day_old_causes_no_notice() {
     let mut world = world(IS_PRO);
     check(&mut world, &[("2d", &format!("{PRO} at=-1d1s"), true)]);
     assert_eq!(cause(&world), Some(Cause::Past));
@@ -295,7 +295,7 @@ fn a_signal_over_a_day_old_is_quiet() {
 }
 
 #[test]
-fn history_feeds_measures_and_moves_the_first_known_time_back_quietly() {
+fn imported_history_updates_measures_and_known_since_without_notices() {
     let mut world = world(IS_DORMANT);
     check(&mut world, &[("0s", FREE, false)]);
     import(&mut world, "web.signup at=-20d");

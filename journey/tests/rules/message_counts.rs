@@ -84,6 +84,7 @@ fn replicas_that_started_counting_at_different_times_end_up_with_the_same_counts
     for _ in 0..10 {
         world.step("1m", "a.again");
     }
+
     // A replica that was upgraded after `upgraded` moves, in a cluster that reached level 8 after
     // six.
     let replica = |upgraded: u64, applied: u64| {
@@ -99,6 +100,7 @@ fn replicas_that_started_counting_at_different_times_end_up_with_the_same_counts
         });
         tally
     };
+
     // The owner proposes its counts after eight moves, and two more are applied before the
     // proposal.
     let proposal = replica(2, 8).next_unsettled().expect("unsettled counts");

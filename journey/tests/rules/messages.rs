@@ -24,11 +24,12 @@ stages:
 "#;
 
 #[test]
-fn an_ending_withdraws_everything_but_its_own_messages() {
+fn ending_an_execution_withdraws_pending_messages_except_those_it_causes() {
     let compiled = compile(CART);
     let open = &compiled.stages[0];
     let repeated = &open.repeats[0].actions;
     let messages = [&open.enter[0], &repeated[0], &repeated[1], &open.leave[0]];
+
     for (when, what, withdrawn) in [
         ("2d", "wait", [false, false, false, false]),
         ("2d", "a.paid", [false, true, false, false]),
@@ -41,6 +42,7 @@ fn an_ending_withdraws_everything_but_its_own_messages() {
         let mut world = World::new(&[CART]);
         world.step("0s", "a.start");
         world.step(when, what);
+
         let is_withdrawn = |place: &str| {
             let action = action_at(&compiled, place).expect("an action");
             matches!(

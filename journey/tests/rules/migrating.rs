@@ -130,6 +130,7 @@ impl Run {
         let new = compile(text);
         let state = &self.state;
         let customer = &self.customer;
+
         let mut filled = Filled::default();
         if let Some(mut backfill) = Backfill::new(&migration, (&old, &new), state, customer) {
             for (cause, events) in &self.decisions {
@@ -137,12 +138,14 @@ impl Run {
             }
             filled = backfill.finish().map_err(|refusal| refusal.text)?;
         }
+
         let versions = Versions { migration: &migration, old: &old, new: &new };
         let order = command(CommandKind::Migrate(Box::new(migration.clone())));
         let moment = Moment::now(self.now);
         let events = migrate(versions, state, customer, &order, &filled, moment)
             .map_err(|refusal| refusal.text)?;
         let predicted = preview(versions, state, customer, &filled, moment);
+
         self.reported = self.decisions.len();
         self.apply(None, events);
         self.compiled = new;

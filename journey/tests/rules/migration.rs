@@ -23,7 +23,7 @@ fn with(keys: &str) -> String {
 }
 
 #[test]
-fn timers_follow_their_counterparts() {
+fn migrated_timers_move_to_the_matching_rules_of_the_new_version() {
     let log = |text: &str| format!("do: [{{ log: {text} }}]");
     let a = log("a");
     let b = log("b");
@@ -104,6 +104,7 @@ fn timers_follow_their_counterparts() {
             "deadline/0 10d, deadline/1 60d",
         ),
     ];
+
     for (old, new, kept, recomputed) in table {
         for (options, expected) in [("", kept), ("recompute", recomputed)] {
             let mut run = Run::start(&old, DATE);
@@ -114,7 +115,7 @@ fn timers_follow_their_counterparts() {
 }
 
 #[test]
-fn the_visit_continues_without_entering_or_leaving() {
+fn a_migration_continues_the_visit_without_enter_or_leave_actions() {
     let old = with("enter: [{ log: in }], leave: [{ log: out }]");
     let new = old.replace("one", "first");
     let mut run = Run::start(&old, "");
@@ -158,7 +159,7 @@ fn an_execution_that_cannot_continue_is_refused() {
 }
 
 #[test]
-fn a_wait_that_is_over_stays_over() {
+fn a_migration_does_not_restart_an_elapsed_wait() {
     for trigger in ["after: TIME", "absent: a.b.x, within: TIME"] {
         let version = |time| {
             let trigger = trigger.replace("TIME", time);
@@ -176,7 +177,7 @@ fn a_wait_that_is_over_stays_over() {
 }
 
 #[test]
-fn an_action_that_stays_is_not_repeated() {
+fn a_migration_does_not_repeat_a_transition_that_has_already_acted() {
     let nudge = "{ after: 1d, do: [{ log: nudge }] }, { to: won, on: a.b.won }";
     let mut run = Run::start(&ways(nudge), "");
     let new = ways(&format!("{{ after: 2d, do: [{{ log: new }}] }}, {nudge}"));
@@ -228,7 +229,7 @@ fn a_late_signal_counts_once_a_holiday_extends_the_window() {
 }
 
 #[test]
-fn repeats_keep_their_distance() {
+fn migrated_repeats_keep_a_full_interval_between_rounds_unless_recomputed() {
     let every = |time| with(&format!("repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"));
     let mut added = Run::start(&plain(STAY), "");
     added.until("23h").migrate(&every("1d"), "").until("3d");
@@ -324,7 +325,7 @@ fn the_plan_includes_timers_that_would_be_overdue() {
 }
 
 #[test]
-fn flags_and_incidents_end_with_their_causes() {
+fn a_migration_clears_flags_and_incidents_whose_causes_are_gone() {
     let old = plain(
         "stalled_after: 1d, deadline: { after: 2d }, transitions: [{ to: won, when: 'a.b.x / 0 > 1' }]",
     );

@@ -64,6 +64,7 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
             ("1h1m", "wait", "exited one gone"),
         ],
     );
+
     let moved = "one>two 2 (signal one/0) | completed two done";
     for (trigger, joined, left) in [
         ("joins: pro", moved.to_owned(), String::new()),
@@ -87,7 +88,7 @@ fn notices_start_move_and_end_executions_once_they_have_settled() {
 }
 
 #[test]
-fn a_notice_passes_by_the_executions_that_do_not_name_it() {
+fn a_notice_reaches_only_executions_that_listen_for_it() {
     let listener = journey("entry: [{ joins: pro, per_day: 9 }]", "{ to: two, on: a.done }");
     let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }")
         .replace("journey: j", "journey: other");
@@ -101,6 +102,7 @@ fn a_notice_passes_by_the_executions_that_do_not_name_it() {
             ("1m", "wait", "start one 1"),
         ],
     );
+
     // A running execution does not receive a notice that only an entry rule names.
     events(
         &[&listener],
@@ -112,6 +114,7 @@ fn a_notice_passes_by_the_executions_that_do_not_name_it() {
             ("4d", "wait", ""),
         ],
     );
+
     events(
         &[&journey("entry: [{ on: a.start }]", "{ to: two, joins: pro }")],
         &[
@@ -339,7 +342,7 @@ fn a_revision_that_reaches_an_owner_late_does_not_repeat_a_notice() {
 }
 
 #[test]
-fn mistakes_are_reported() {
+fn invalid_audience_rules_are_reported() {
     const START: &str = "entry: [{ on: a.start }]";
     const DONE: &str = "{ to: two, on: a.done }";
     const NOT_WOKEN: &str = "not evaluated again when the customer joins or leaves";

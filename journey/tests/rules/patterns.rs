@@ -37,6 +37,7 @@ fn an_all_pattern_fires_in_any_order_within_its_window() {
             ),
         ],
     );
+
     // After the window closes, progress is dropped and the transition cannot fire in this visit.
     check(
         PATTERNS,
@@ -51,6 +52,7 @@ fn an_all_pattern_fires_in_any_order_within_its_window() {
             ("29h", r#"p.a {"ok":true}"#, "moved one -> all", "*"),
         ],
     );
+
     // Partial patterns are dropped on leaving.
     check(
         PATTERNS,
@@ -90,6 +92,7 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
             "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - stage: one\n    transitions:\n      - {{ to: end, {trigger}: [p.a, p.b], within: 1d, when: '{when}', keep: {{ by: signal.data.by }} }}\n  - {{ stage: end, end: done }}\n"
         )
     };
+
     for trigger in ["all", "sequence"] {
         let papers: [Step<'_>; 4] = [
             ("0s", "a.start", "started one", "start one 1"),
@@ -107,6 +110,7 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
             why.text,
             "to `end`: waits until `Crm.Check.ok` (Crm.Check.ok has never arrived)"
         );
+
         let no = world.step("27h", r#"Crm.Check.updated {"ok":false}"#);
         assert_eq!(no.0, "recorded");
         let yes = world.step("28h", r#"Crm.Check.updated {"ok":true,"by":"ann"}"#);
@@ -114,10 +118,12 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
             yes.1,
             r#"fact Crm.Check.ok=true | keep by="ann" | one>end 2 (condition one/0) | completed end done"#
         );
+
         // A change to the customer can satisfy the condition too.
         let mut world = check(&journey(trigger, "customer.checked"), &papers);
         let (answer, _) = world.step("26h", r#"x.y attributes={"checked":true}"#);
         assert_eq!(answer, "moved one -> end");
+
         // The transition does not fire until the pattern is complete.
         let mut world = check(&text, &papers[..2]);
         let (answer, _) = world.step("3h", r#"Crm.Check.updated {"ok":true}"#);

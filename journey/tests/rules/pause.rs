@@ -98,7 +98,7 @@ fn a_discarded_entry_does_not_use_up_the_only_run() {
 }
 
 #[test]
-fn a_join_must_be_recent_and_still_true() {
+fn a_queued_join_enters_only_if_it_is_recent_and_still_holds() {
     for (plan, until, runs) in [("pro", "23h", 1), ("pro", "25h", 0), ("free", "3h", 0)] {
         let mut world = World::new(&[&CART.replace("on: cart.updated", "joins: pro, per_day: 9")]);
         let pro = Audience::parse("{ audience: pro, when: customer.plan == 'pro' }")
@@ -112,7 +112,7 @@ fn a_join_must_be_recent_and_still_true() {
 }
 
 #[test]
-fn imported_history_starts_at_once() {
+fn an_imported_entry_starts_immediately_despite_the_pause() {
     let mut world = paused(World::new(&[CART]), &[]);
     let mut row = signal("cart.updated at=-30d", "row", at("1h"));
     row.history = true;
@@ -362,6 +362,7 @@ stages:
     {second}
   - {{ stage: paid, end: converted }}"#
         );
+
         for (steps, expected) in [
             (["wait", "web.viewed"], 1),
             (["wait", "order.placed"], 0),
@@ -376,6 +377,7 @@ stages:
                 world.step("4h", steps[1]);
                 world.simulation.activate("cart", false);
                 world.step("1d", "wait");
+
                 let sent =
                     world.simulation.messages().iter().filter(|m| m.withdrawn.is_none()).count();
                 assert_eq!(sent, expected, "{journey}\n{before} {steps:?}");

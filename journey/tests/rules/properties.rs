@@ -53,6 +53,7 @@ fn steps() -> impl Strategy<Value = Vec<(u32, String)>> {
             if kind == "x.y" { format!(r#" attributes={{"tier":{n}}}"#) } else { String::new() };
         format!(r#"{kind} {{"n":{n}}}{id}{tells}"#)
     });
+
     let by_hand = prop::sample::select(vec![
         "hold",
         "resume",
@@ -108,7 +109,7 @@ proptest! {
 
     /// Events are numbered without gaps, and replaying them reproduces the state.
     #[test]
-    fn a_timeline_replayed_is_the_state(steps in steps()) {
+    fn replaying_the_timeline_rebuilds_the_state(steps in steps()) {
         let world = run(&steps);
         for state in world.simulation.executions() {
             let key = Key::of(state);

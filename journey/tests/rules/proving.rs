@@ -59,7 +59,7 @@ tests:
 ";
 
 #[test]
-fn a_trial_says_what_can_come_next() {
+fn a_trial_suggests_the_possible_next_signals() {
     let compiled = compile(COLOUR);
     let after = |steps: &str| {
         let steps = if steps.is_empty() { " []" } else { steps };
@@ -82,9 +82,11 @@ fn a_trial_says_what_can_come_next() {
         };
         format!("{} {data}{attributes} {to}{rule}", s.kind)
     };
+
     let first = after("");
     let signals: Vec<String> = first.signals.iter().map(short).collect();
     assert_eq!(signals, [r#"web.form.submitted {"form":"loan"} starts"#]);
+
     let started = "
       - signal: web.form.submitted
         data: { form: loan }";
@@ -100,6 +102,7 @@ fn a_trial_says_what_can_come_next() {
         ]
     );
     assert!(next.due.is_some());
+
     // For a condition that waits for facts, the signals that set them are suggested.
     let next = after(&format!("{started}\n      - override: live"));
     let signals: Vec<String> = next.signals.iter().map(short).collect();
@@ -135,7 +138,7 @@ fn an_invalid_step_ends_its_test_and_reports_its_location() {
 }
 
 #[test]
-fn a_trial_that_would_not_end_is_ended() {
+fn a_runaway_trial_is_stopped() {
     let compiled = compile(
         "
 journey: busy
@@ -197,7 +200,7 @@ const CHANGES: [(&str, &str, &str, &str); 10] = [
 ];
 
 #[test]
-fn a_difference_is_one_sentence_at_its_place() {
+fn a_diff_describes_each_edit_once_under_its_stage() {
     let text = COLOUR;
     let old = compile(text);
     assert!(changes(Some(&old), &compile(&format!("# more\n{text}"))).journey.is_empty());
@@ -237,7 +240,7 @@ fn transitions_are_matched_across_versions() {
 }
 
 #[test]
-fn stages_come_and_go_and_change_their_order() {
+fn a_diff_shows_added_and_removed_stages_and_reordered_transitions() {
     let text = COLOUR;
     let old = compile(text);
     let renamed = compile(&text.replace("nudged", "reminded"));

@@ -63,7 +63,7 @@ fn reminders_follow_the_date() {
 }
 
 #[test]
-fn a_date_on_the_customer_is_followed_too() {
+fn reminders_follow_a_date_in_a_customer_attribute() {
     let remind = "before: customer.renews, by: 1w, do: [log: '{{ round }}']";
     let set = r#"b.other attributes={"renews":"2026-02-08"}"#;
     assert_eq!(sent(remind, &[("0s", "a.start"), ("1d", set)]), ["02-01T00:00 #1"]);
@@ -160,6 +160,7 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
     ] {
         let mut world = check(&text, &[("0s", START, "started", "*")]);
         world.step(when, what);
+
         let execution = world.execution();
         let defined = &compiled.stages[0].reminders[0].actions[0];
         let customer = world.simulation.customer(&key()).expect("the customer");
@@ -189,7 +190,7 @@ fn an_invalid_date_or_zone_is_an_incident_until_it_is_corrected() {
 }
 
 #[test]
-fn why_and_the_list_of_changes_describe_it() {
+fn reminders_appear_in_why_and_version_diffs() {
     let mut world = check(&journey(USUAL), &[("0s", "a.start", "started", "*")]);
     assert!(
         world
@@ -213,7 +214,7 @@ fn why_and_the_list_of_changes_describe_it() {
 }
 
 #[test]
-fn lint_explains_what_cannot_work() {
+fn lint_explains_invalid_reminders() {
     assert_eq!(problems(&journey(USUAL)), "");
     for (from, to, expected) in [
         ("vars.starts", "signal.data.starts", "cannot use `signal`"),

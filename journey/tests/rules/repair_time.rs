@@ -42,7 +42,7 @@ fn timers(execution: &Execution) -> Vec<String> {
 }
 
 #[test]
-fn timers_become_what_the_right_clock_would_have_armed() {
+fn repaired_timers_match_those_of_a_correct_clock() {
     for (wrong, right) in [
         (vec![("30d", START), ("30d", "a.billed")], vec![("1d", START), ("1d", "a.billed")]),
         (vec![("1h", START), ("2h", "hold"), ("30d", "wait")], vec![("1h", START), ("2h", "hold")]),

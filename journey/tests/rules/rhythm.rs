@@ -92,6 +92,7 @@ fn a_calendar_repeat_counts_from_the_start_of_the_visit() {
             &["2026-11-05T23:15:00Z", "2026-11-12T23:15:00Z"],
         ),
     ];
+
     for (every, begin, times) in cases {
         let journey = stage(&format!(
             "    repeat: [{{ every: {every}, do: [{{ log: {{ text: again }} }}] }}]\n    transitions: [{{ to: end, on: a.up }}]"

@@ -19,6 +19,7 @@ fn a_fired_trigger_waits_only_for_its_condition() {
             let mut world = World::new(&[&journey]);
             world.step("0s", "a.start");
             world.step("0s", "a.sent");
+
             // A condition that is true early does not fire the transition.
             world.step("1h", r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#);
             assert_eq!(world.execution().visit.stage, "one", "{trigger}");
@@ -27,6 +28,7 @@ fn a_fired_trigger_waits_only_for_its_condition() {
             let way = world.why("2d").ways.remove(0);
             assert_eq!(way.waits_for, [Waiting::Condition], "{trigger}");
             assert_eq!(way.text, format!("to `end`: waits until `{when}` (does not hold)"));
+
             // A signal after the period does not cancel the absence.
             world.step("3d", "m.paid");
             let yes = r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#;
@@ -37,7 +39,7 @@ fn a_fired_trigger_waits_only_for_its_condition() {
 }
 
 #[test]
-fn an_absence_that_its_signal_ended_stays_ended() {
+fn an_absent_trigger_cancelled_by_its_signal_stays_cancelled() {
     for trigger in [
         "absent: m.paid, within: 1d",
         "absent: m.paid, within: { field: Crm.Deal.Due }",
@@ -112,6 +114,7 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
     use sojourn_journey::data::value::Value;
     use sojourn_journey::executions::decide::{Input, Moment, decide};
     use sojourn_journey::executions::execution::{Fact, Timer, TimerKind};
+
     for trigger in ["all: [a.p, a.q]", "sequence: [a.p, a.q]", "after: 1d"] {
         let journey = stage(&format!(
             "    stalled_after: 9d\n    transitions: [{{ to: end, {trigger}, when: Crm.Check.ok }}]"
@@ -120,6 +123,7 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
         for (when, what) in [("0s", "a.start"), ("1h", "a.p"), ("2h", "a.q"), ("2d", "wait")] {
             world.step(when, what);
         }
+
         let mut stored = world.execution().clone();
         let fact = Fact { value: Value::Bool(true), occurred: Time(0), position: 1 };
         stored.facts.insert("Crm.Check.ok".to_owned(), fact);
@@ -131,6 +135,7 @@ fn a_missed_transition_is_taken_on_the_next_signal() {
             panic!("no timer: {stored:?}")
         };
         let timer = Input::Timer { visit: *visit, place, round: *round };
+
         for (input, when) in [(Input::Signal(&next), "3d"), (timer, "9d")] {
             let events = decide(&compiled, &stored, customer, input, Moment::now(at(when)));
             let moved = events.iter().flatten().any(|e| {

@@ -63,17 +63,19 @@ fn text_that_is_compared_with_a_number_is_reported() {
             "{place}: `{path}` is compared with a number, but it arrives as text (convert it with `double({path})`)"
         )
     });
+
     let mut found = warnings(&numeric, seen.clone());
     found.sort();
     expected.sort();
     assert_eq!(found, expected);
     assert_eq!(warnings(&numeric, shop()), [""; 0]);
+
     let converted = CART.replace("signal.data.cart.total", "double(signal.data.cart.total)");
     assert_eq!(warnings(&converted, seen), [""; 0]);
 }
 
 #[test]
-fn a_name_that_never_arrived_is_reported_with_the_one_that_did() {
+fn an_unseen_name_is_reported_with_a_similar_known_name() {
     assert_eq!(warnings(CART, shop()), [""; 0]);
     for (right, wrong, expected) in [
         (
@@ -118,12 +120,13 @@ fn a_name_that_never_arrived_is_reported_with_the_one_that_did() {
     ] {
         assert_eq!(warnings(&CART.replace(right, wrong), shop()), [expected]);
     }
+
     let in_a_template = warnings(&CART.replace("customer.name", "customer.nme"), shop());
     assert!(in_a_template[0].contains("did you mean `customer.name`?"));
 }
 
 #[test]
-fn nothing_is_reported_while_the_catalogue_cannot_tell() {
+fn nothing_is_reported_while_the_signal_catalogue_lacks_data() {
     assert_eq!(warnings(CART, Seen::default()), [""; 0]);
     let mut own_only = Seen::default();
     own_only.types.insert("email.sent".to_owned(), fields(&[]));

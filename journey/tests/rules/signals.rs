@@ -109,6 +109,7 @@ fn rule_3_exit_rules_come_first_and_run_leaving_actions() {
             ("3m", "a.back", "ended", ""),
         ],
     );
+
     // An exit rule without `on` is evaluated when a fact changes.
     check(
         LOAN,
@@ -140,6 +141,7 @@ fn rule_4_the_first_transition_that_names_the_signal_and_holds_is_taken_once() {
             ),
         ],
     );
+
     check(
         LOAN,
         &[
@@ -179,6 +181,7 @@ fn rule_5_automatic_moves_follow_a_move_and_a_change_of_facts() {
             ),
         ],
     );
+
     check(
         LOAN,
         &[
@@ -195,7 +198,7 @@ fn rule_5_automatic_moves_follow_a_move_and_a_change_of_facts() {
 }
 
 #[test]
-fn rule_5_more_than_64_in_a_row_stays_with_an_incident() {
+fn rule_5_more_than_64_automatic_moves_raise_an_incident() {
     let world = check(
         r#"
 journey: ring
@@ -221,7 +224,7 @@ stages:
 }
 
 #[test]
-fn rule_6_no_match_is_recorded() {
+fn rule_6_an_unmatched_signal_is_recorded() {
     check(LOAN, &[ENTER, ("1m", "never.heard", "unmatched", "unmatched never.heard")]);
 }
 
@@ -310,15 +313,18 @@ stages:
   - stage: end
     end: done
 "#;
+
     let most = limits::VALUE_DEPTH;
     let signal = |kind: &str, levels: usize| format!(r#"{kind} {{"x":{}}}"#, nested(levels));
     let mut world = crate::helper::World::new(&[journey]);
     world.step("0s", "a.start");
+
     let (fate, _) = world.step("1m", &signal("Deep.Thing.updated", most));
     assert_eq!(fate, "recorded");
     let state = world.execution();
     assert_eq!(state.facts["Deep.Thing.x"].value.depth(), most);
     assert_eq!(state.vars["v"].depth(), most);
+
     let (fate, events) = world.step("2m", &signal("Deep.Thing.updated", most + 1));
     assert_eq!(fate, "unmatched");
     let text = format!(
@@ -326,6 +332,7 @@ stages:
         most + 1
     );
     assert_eq!(events, text);
+
     // The move still happens: a rejected value neither causes nor prevents one.
     let (fate, events) = world.step("3m", &signal("b.go", most + 1));
     assert!(fate.starts_with("moved one -> end"), "{fate}");

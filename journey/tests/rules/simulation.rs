@@ -37,6 +37,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
         let event = std::slice::from_ref(h.event);
         watching.borrow_mut().count("w", h.before, event);
     });
+
     let steps = [
         ("0s", "a.start of=a"),
         ("0s", "a.start of=b"),
@@ -49,6 +50,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
         simulation.signal(&signal(what, &format!("s{n}"), at(when)));
     }
     simulation.advance(at("3d"));
+
     let journey = compile(TWO).name.clone();
     let counted = tally.borrow().total("w", &journey, 0);
     let stage = |name: &str| counted.stages.get(name).cloned().unwrap_or_default();
@@ -63,6 +65,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
     assert_eq!(stage("one").time.median(), Some(20.0));
     assert_eq!(stage("two").time.mean(), Some(40.0));
     assert_eq!(stage("late").time.median(), None);
+
     let outcomes: Vec<_> = counted
         .outcomes
         .iter()
@@ -93,7 +96,7 @@ fn timers_fire_in_order_of_due_time_then_execution() {
 }
 
 #[test]
-fn an_execution_that_never_waits_is_put_aside() {
+fn the_simulation_stops_an_execution_that_loops_without_waiting() {
     let journey = r#"
 journey: spin
 entry: [{ on: a.start }]
@@ -130,16 +133,19 @@ stages:
   - stage: end
     end: done
 "#;
+
     let mut world = World::new(&[journey]);
     world.step("0s", "a.start");
     world.step("1h", r#"Books.Invoice.updated {"Status":"Paid"}"#);
     world.step("2h", "p.a");
+
     let customer = world.simulation.customer(&key()).expect("a customer");
     let found = why(&compile(journey), world.execution(), customer, at("3h"));
     assert_eq!(
         (found.stage.as_str(), found.since, found.status),
         ("live", Time(START), Status::Active)
     );
+
     let [condition, any, all, absent, by_hand] = found.ways.as_slice() else {
         panic!("five ways: {found:#?}")
     };
@@ -165,6 +171,7 @@ stages:
     assert_eq!(found.deadlines[0].to.as_deref(), Some("end"));
     assert_eq!(found.deadlines[0].due, at("3d"));
     assert!(found.text.contains("5 ways out"), "{}", found.text);
+
     // Once its `within` has expired, a pattern cannot fire in this visit.
     let later = why(&compile(journey), world.execution(), customer, at("25h"));
     assert!(later.ways[2].is_closed && !later.ways[1].is_closed);
@@ -215,7 +222,7 @@ fn an_attribute_that_nests_too_deep_is_left_out() {
 }
 
 #[test]
-fn identifiers_have_one_written_form_and_a_hash() {
+fn identifiers_are_normalized_validated_and_hashed() {
     let table = [
         ("email", " Ann@Example.ORG ", Ok("ann@example.org")),
         ("phone", " +31 6 ", Ok("+31 6")),
@@ -234,13 +241,16 @@ fn identifiers_have_one_written_form_and_a_hash() {
             }
         }
     }
+
     let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);
     assert!(Identifier::new("id", &long).is_ok());
     assert!(Identifier::new("id", &format!("{long}x")).is_err());
+
     // Hash the documented byte layout directly.
     let bytes = b"\x00\x01w\x00\x02id\x00\x02c1";
     assert_eq!(customer_hash("w", &key()), xxhash_rust::xxh3::xxh3_64(bytes));
     assert_eq!(slot_hash("j", None), xxhash_rust::xxh3::xxh3_64(b"\x00\x01j\x00\x00"));
+
     let id = ExecutionId::new("w", &key(), "j", Some("i"), 3);
     assert_eq!(id.to_string().parse(), Ok(id));
     for bad in [

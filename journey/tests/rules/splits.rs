@@ -118,13 +118,14 @@ fn a_test_chooses_its_group() {
 }
 
 #[test]
-fn mistakes_are_reported() {
+fn invalid_splits_and_metrics_are_reported() {
     let good = shares("20", "80");
     assert_eq!(problems(&good), "");
     let second = "  - { stage: again, split: { name: offer, groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }] } }\n";
     let revenue = "{ title: Revenue, on: shop.paid, sum: signal.data.amount, within: 14d }";
     let changed = |from: &str, to: &str| measured(&revenue.replace(from, to));
     assert_eq!(problems(&measured(revenue)), "");
+
     for (text, words) in [
         (changed("signal.data", "customer"), "only `signal`"),
         (changed("sum: signal.data", "where: shop.order"), "only `signal`"),

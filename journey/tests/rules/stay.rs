@@ -20,7 +20,7 @@ stages:
 }
 
 #[test]
-fn waits_and_repeats_continue() {
+fn a_stay_transition_leaves_waits_and_repeats_running() {
     let cart = "
 journey: cart
 entry: [{ on: a.start }]
@@ -34,6 +34,7 @@ stages:
       - { to: end, after: 4d }
   - { stage: end, end: lost }
 ";
+
     let world = check(
         cart,
         &[
@@ -73,7 +74,7 @@ fn the_first_on_transition_wins_but_patterns_still_count_the_signal() {
 }
 
 #[test]
-fn every_other_trigger_acts_once_per_visit() {
+fn a_stay_transition_with_a_timer_pattern_or_condition_acts_once_per_visit() {
     for trigger in [
         "when: vars.n > 0",
         "after: 1h",
@@ -88,6 +89,7 @@ fn every_other_trigger_acts_once_per_visit() {
         let text =
             journey(&format!("{{ {trigger}, do: [log: once] }}, {{ to: one, on: a.again }}"));
         let mut world = check(&text, &[("0s", "a.start", "started", "*")]);
+
         for n in 1..=8 {
             let day = 4 + n;
             let tick = format!(r#"a.tick {{"n":{n},"due":"2026-01-{day:02}T12:00:00Z"}}"#);
@@ -123,7 +125,7 @@ fn a_held_signal_acts_after_the_hold_and_an_imported_one_sends_nothing() {
 }
 
 #[test]
-fn why_the_diagram_and_the_list_of_changes_show_it() {
+fn stay_transitions_appear_in_why_diagrams_and_diffs() {
     let text = journey("{ on: a.drop, do: [log: cheaper] }");
     let why = check(&text, &[("0s", "a.start", "started", "*")]).why("1h");
     assert!(why.text.ends_with("1 way out"), "{}", why.text);
@@ -140,7 +142,7 @@ fn why_the_diagram_and_the_list_of_changes_show_it() {
 }
 
 #[test]
-fn lint_reports_one_that_does_nothing_and_does_not_count_it_as_a_way_out() {
+fn lint_reports_empty_stay_transitions_and_counts_none_as_an_exit() {
     for (transitions, expected) in [
         ("{ on: a.x }", "a transition needs `to`, `do` or `keep`"),
         ("{ do: [log: x] }", "a transition without `to` needs a trigger or `when`"),

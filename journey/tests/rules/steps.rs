@@ -36,7 +36,7 @@ const PAY: &str = "{ on: a.file, where: signal.data.kind == 'pay' }";
 const EITHER: &str = r#"{ on: a.file, where: "signal.data.kind in ['id', 'pay']" }"#;
 
 #[test]
-fn one_signal_satisfies_one_entry() {
+fn one_signal_satisfies_only_one_step_of_a_pattern() {
     for (trigger, kinds, expected) in [
         (format!("all: [{ID}, {PAY}]"), "pay pay photo id", Some(4)),
         (format!("all: [{PAY}, {PAY}]"), "pay id pay", Some(3)),
@@ -83,7 +83,7 @@ fn assignable(entries: &[usize], signals: &[[bool; 4]]) -> bool {
 
 proptest! {
     #[test]
-    fn it_fires_as_soon_as_any_assignment_exists(signals in prop::collection::vec(any::<[bool; 4]>(), 0..9)) {
+    fn all_fires_once_each_step_has_its_own_signal(signals in prop::collection::vec(any::<[bool; 4]>(), 0..9)) {
         let entries: Vec<String> = (0..4).map(|n| format!("{{ on: a.file, where: 'signal.data.fits[{n}]' }}")).collect();
         let sent: Vec<String> = signals.iter().map(|fits| format!(r#"a.file {{"fits":{fits:?}}}"#)).collect();
         let expected = (1..=signals.len()).find(|n| assignable(&[0, 1, 2, 3], &signals[..*n]));

@@ -36,12 +36,13 @@ fn places_are_read_and_printed_as_released() {
             assert_eq!(place.to_string(), text);
         }
     }
+
     assert_eq!(Place::parse("stage/facts"), Part::Whole.of("facts"));
     assert_eq!(Part::Whole.of("facts").to_string(), "stage/facts");
 }
 
 #[test]
-fn notes_are_told_from_facts() {
+fn note_paths_are_distinguished_from_fact_paths() {
     for (path, key) in [
         ("vars.action", NoteKey::Since("action")),
         ("vars.action/check", NoteKey::NewestAction("check")),

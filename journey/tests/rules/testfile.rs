@@ -79,6 +79,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
         )
     };
     let weighed = "{ signal: Depot.Goods.weighed, data: { weight: 5 }, expect: { facts: { Depot.Goods.weight: 5.0 }, goal: none } }";
+
     // (steps after the start, expected failures)
     let cases: [(&[&str], &[&str]); 8] = [
         (
@@ -121,6 +122,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
         // A failure that the test supplies is not an unexpected incident.
         (&["{ result: { action: label, is: failed } }"], &[]),
     ];
+
     let compiled = compile(PARCEL);
     for (steps, expected) in cases {
         let report = testfile::run(&file(steps), &compiled).expect("a test file");
@@ -130,6 +132,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
             && found.iter().zip(expected).all(|(f, e)| f.starts_with(e));
         assert!(same, "{steps:#?}\nexpected {expected:#?}\nfound {found:#?}");
     }
+
     let wrong = testfile::run(&file(&["expect: { goal: soon }"]), &compiled).expect_err("no goal");
     assert!(wrong.message.contains("expected in_time, late or none"), "{wrong}");
 }
@@ -163,6 +166,7 @@ fn an_invalid_test_file_is_refused_with_a_location() {
             5,
         ),
     ];
+
     for (text, part, line) in table {
         let problem = testfile::run(text, &compiled).expect_err(text);
         assert!(problem.message.contains(part), "{text}: {problem}");
@@ -181,6 +185,7 @@ fn a_test_file_reads_values_as_a_journey_does() {
             "tests:\n  - test: t\n    customer: {{ id: c1 }}\n    steps:\n      - signal: a.start\n        data: {{ land: NO, x: {x} }}\n        expect: {{ receipt: started, vars: {{ x: {expected} }} }}\n"
         )
     };
+
     let table = [
         ("off", "'off'"),
         ("007", "'007'"),
@@ -194,6 +199,7 @@ fn a_test_file_reads_values_as_a_journey_does() {
         let report = testfile::run(&file(x, expected), &compiled).expect("a test file");
         assert!(report.passed(), "{x}: {report:#?}");
     }
+
     for number in ["9223372036854775808", "89310000000000000016", "-9223372036854775809"] {
         for (x, expected) in [(number, "1"), ("1", number)] {
             let problem = testfile::run(&file(x, expected), &compiled).expect_err(number);
@@ -204,7 +210,7 @@ fn a_test_file_reads_values_as_a_journey_does() {
 }
 
 #[test]
-fn a_step_judges_the_execution_that_its_signal_was_for() {
+fn a_step_checks_the_execution_that_received_its_signal() {
     let journey = TWO.replace("entry:", "instance_key: signal.data.order\nentry:");
     let file = r#"
 tests:

@@ -48,7 +48,7 @@ fn a_timer_due_at_the_time_of_a_signal_fires_before_it() {
 }
 
 #[test]
-fn a_local_time_is_that_time_and_not_midnight() {
+fn a_local_date_time_keeps_its_time_of_day() {
     // The clock starts at 2026-01-05T08:00Z.
     let fact = r#"fact Crm.Visit.begins="2026-01-06T15:30" | arm one/0"#;
     for (way, due) in [
@@ -70,7 +70,7 @@ fn a_local_time_is_that_time_and_not_midnight() {
 }
 
 #[test]
-fn a_journey_has_a_time_zone() {
+fn local_times_default_to_the_journeys_time_zone() {
     // The clock starts at 2026-01-05T08:00Z, which is 09:00 in Amsterdam.
     for (way, due) in [
         ("at: Crm.Visit.begins", "30h"),
@@ -96,6 +96,7 @@ fn a_journey_has_a_time_zone() {
         let what = r#"Crm.Visit.planned {"begins":"2026-01-06T15:00"}"#;
         world.step("0s", "a.start");
         world.step("0s", what);
+
         assert_eq!(world.simulation.next_due(), Some(at(due)), "{way}");
         world.step(due, "wait");
         assert_eq!(world.execution().visit.stage, "end", "{way}");
@@ -171,7 +172,7 @@ fn absence_after_a_signal_starts_at_that_signal() {
 }
 
 #[test]
-fn a_point_in_time_follows_the_fact_that_gives_it() {
+fn an_at_timer_is_rescheduled_when_its_fact_changes() {
     let journey = stage("    transitions: [{ to: end, at: Crm.Deal.Due }]");
     check(
         &journey,
@@ -192,6 +193,7 @@ fn a_point_in_time_follows_the_fact_that_gives_it() {
             ("2d", "wait", "", "fire one/0 | one>end 2 (timer one/0) | completed end done"),
         ],
     );
+
     // A time that is past is due at once.
     check(
         &journey,
@@ -204,7 +206,7 @@ fn a_point_in_time_follows_the_fact_that_gives_it() {
 }
 
 #[test]
-fn stalled_and_overdue_are_flags_of_the_visit() {
+fn leaving_a_stage_clears_the_stalled_and_overdue_flags() {
     let world = check(
         &stage(
             "    stalled_after: 2d\n    deadline:\n      - { after: 3d, escalate: [{ log: { text: chase } }] }\n      - { after: 4d, move: two }\n    transitions: [{ to: end, on: a.up }]",
@@ -231,12 +233,13 @@ fn stalled_and_overdue_are_flags_of_the_visit() {
             ),
         ],
     );
+
     let state = world.execution();
     assert!(!state.overdue && !state.stalled, "leaving clears the flags");
 }
 
 #[test]
-fn the_journey_deadline_ends_or_moves() {
+fn the_journey_deadline_ends_or_moves_the_execution() {
     check(
         &stage("    leave: [{ log: { text: bye } }]\n    transitions: [{ to: two, on: a.up }, { to: end, on: a.end }]")
             .replace("stages:", "deadline: { after: 90d, escalate: [{ log: { text: late } }] }\nstages:"),
@@ -363,6 +366,7 @@ fn a_cancelled_absence_stays_cancelled_when_its_time_changes() {
             ("30d", "wait", "", ""),
         ],
     );
+
     // The signal cancels the absence even if it arrives before the due time is known.
     check(
         &journey,
@@ -379,6 +383,7 @@ fn a_cancelled_absence_stays_cancelled_when_its_time_changes() {
             ("30d", "wait", "", ""),
         ],
     );
+
     // If the signal never arrives, the timer follows changes to the due time.
     check(
         &journey,

@@ -3,7 +3,7 @@
 use crate::helper::check;
 
 #[test]
-fn the_example_in_full_colour_runs() {
+fn the_colour_example_runs_from_application_to_disbursement() {
     let text = include_str!("../../../examples/colour/journey.yaml");
     check(
         text,
@@ -41,7 +41,7 @@ fn the_example_in_full_colour_runs() {
 }
 
 #[test]
-fn silence_in_the_example_is_an_absence_then_a_delay() {
+fn an_unresponsive_customer_fires_the_examples_absent_trigger_and_then_its_delay() {
     let text = include_str!("../../../examples/colour/journey.yaml");
     check(
         text,

@@ -56,7 +56,7 @@ fn catch_up(customer: &mut Customer, rules: Rules, when: &str, history: &[&str])
 }
 
 #[test]
-fn memberships_are_corrected_quietly_and_keep_what_history_has_lost() {
+fn an_upgrade_corrects_memberships_without_notices_and_keeps_counts_of_expired_signals() {
     const TEXT: &str = r#"a.order {"n":"150"}"#;
     const EXPIRED: &str = r#"a.order {"n":150} at=-20d"#;
     for (when, before, after) in [
@@ -112,6 +112,7 @@ fn a_visit_in_progress_gains_only_future_timers() {
             "{{ journey: j, entry: [on: a.b], stages: [{{ stage: a, transitions: [{{ to: b, {way} }}] }}, {{ stage: b, end: done }}] }}"
         );
         let record = customer(&format!(r#"{{"d":{value},"timezone":"Asia/Tokyo"}}"#));
+
         for (rules, began, expected) in [(Earlier, "0s", existing), (Current, "2d", new)] {
             let entry = signal("a.b", "1", at(began));
             let moment = Moment::now(at(began));
@@ -121,6 +122,7 @@ fn a_visit_in_progress_gains_only_future_timers() {
             let moment = Moment::now(at("2d"));
             let (_, state) =
                 decide_and_evolve(&upgraded, &state, &record, Input::Customer, moment).unwrap();
+
             let found = match state.timers.first() {
                 Some(timer) => timer.due.to_string(),
                 None if state.is_ended() => "moved".to_owned(),

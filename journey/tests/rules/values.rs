@@ -25,7 +25,7 @@ fn bodies(keys: &str, data: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_repeat_knows_its_round() {
+fn a_repeat_can_read_its_round_number() {
     let repeat = |rest: &str| bodies(&format!("repeat: {{ every: 1d, at_most: 3, {rest} }}"), "{}");
     assert_eq!(repeat("do: [log: '{{ round }}']"), [r#""1""#, r#""2""#, r#""3""#]);
     assert_eq!(repeat("when: round != 2, do: [log: '{{ round | json }}']"), ["1", "3"]);

@@ -26,7 +26,7 @@ fn check(table: &[(&str, &str)]) {
 }
 
 #[test]
-fn branches_need_a_way_out_for_a_missing_value() {
+fn branches_without_a_fallback_for_a_missing_value_get_a_warning() {
     let branches = "{ to: end, when: customer.age > 17 }, { to: end, when: customer.age < 18 }";
     let with = |more: &str| format!("transitions: [{branches}{more}]");
     check(&[

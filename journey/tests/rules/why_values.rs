@@ -54,7 +54,7 @@ fn each_kind_of_condition_shows_its_values() {
 }
 
 #[test]
-fn programs_get_the_two_values_separately() {
+fn actual_and_expected_values_are_separate_fields() {
     let found = observed("customer.score >= 50");
     assert_eq!((&*found.actual, &*found.expected), ("12", "at least 50"));
     let found = observed("customer.missing == 1");

@@ -95,8 +95,11 @@ impl Run {
     /// Infers from the run's status and the journey's definition that a timer ended the run. Used
     /// in place of [`Past::lapsed`], which is not recorded below feature level 9.
     fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
-        let Status::Completed = self.status else { return self.status == Status::Expired };
-        let Some(version) = version else { return self.status == Status::Expired };
+        if self.status != Status::Completed {
+            return self.status == Status::Expired;
+        }
+        let Some(version) = version else { return false };
+
         let is_the_end = |to: usize| version.stages[to].end == self.outcome;
         let is_led_to_by_signal = |stage: &Stage| {
             stage

@@ -201,7 +201,7 @@ mod tests {
     use crate::language::compile::{Journey, Known};
 
     #[test]
-    fn an_identifier_can_name_someone_else() {
+    fn a_third_partys_identifier_is_not_the_customers_own_address() {
         for (name, is_own) in [("username", true), ("notary_email", false)] {
             let mut customer = Customer::new(Identifier::new("id", "7").unwrap());
             customer.identifiers.extend(Identifier::new(name, "bo@example.com"));

@@ -138,13 +138,14 @@ impl Builder<'_> {
         self.read(text, |text| {
             let source = text.trim();
             let is_date = !source.contains(['T', 't', ' ']);
-            let time = match source.parse::<civil::Date>() {
+            let parsed = match source.parse::<civil::Date>() {
                 Ok(date) if is_date && whole_day => {
                     let next = date.tomorrow().ok();
                     next.and_then(|next| reading::iso_time(&next.to_string(), &zone))
                 }
                 _ => reading::iso_time(source, &zone),
-            }.ok_or_else(|| {
+            };
+            let time = parsed.ok_or_else(|| {
                 format!(
                     "`{}` is not a date or time; expected one such as 2026-12-24 or 2026-12-24T18:00",
                     short(source)

@@ -18,7 +18,7 @@ fn checked(text: &str) -> Checked {
 }
 
 #[test]
-fn the_example_in_full_colour_compiles_as_it_is() {
+fn the_colour_example_compiles_to_the_expected_structure() {
     let Checked { compiled, warnings } = checked(COLOUR);
     assert!(warnings.is_empty(), "{warnings:?}");
     assert_eq!(compiled.name, "loan");
@@ -65,7 +65,7 @@ fn the_loan_compiles_without_a_warning() {
 }
 
 #[test]
-fn json_is_read_as_yaml_is() {
+fn a_json_journey_compiles_like_a_yaml_one() {
     let text = r#"{"journey": "j", "entry": [{"on": "a.b"}], "stages": [
         {"stage": "x", "transitions": [{"to": "y", "on": ["c.d", "e.f"], "where": "signal.data.n == 1"}]},
         {"stage": "y", "end": "done"}]}"#;
@@ -182,7 +182,7 @@ fn due(wait: &str) -> String {
 }
 
 #[test]
-fn waits_have_these_forms() {
+fn each_form_of_wait_gives_the_expected_due_time() {
     let cases = [
         ("90s", "2026-11-20T14:01:30Z (90s)"),
         ("1w2d", "2026-11-29T14:00:00Z (1w2d)"),
@@ -229,7 +229,7 @@ fn waits_have_these_forms() {
 }
 
 #[test]
-fn actions_keep_what_the_author_gave() {
+fn compiled_actions_keep_their_recipient_body_and_await_name() {
     let text = "
 journey: j
 entry: [{ on: a.b }]
@@ -288,7 +288,7 @@ stages:
 }
 
 #[test]
-fn a_problem_within_an_expression_is_reported_where_it_is() {
+fn an_error_inside_an_expression_is_reported_at_its_position() {
     let at = |when: &str| {
         let text = format!(
             "journey: j\nstages:\n  - stage: x\n    transitions:\n      - to: x\n        on: a.b\n        when: {when}\n"

@@ -64,7 +64,7 @@ mod tests {
     use super::to_json;
 
     #[test]
-    fn a_text_becomes_json_as_it_was_written() {
+    fn converting_to_json_preserves_key_order_and_spelling() {
         let yaml = "title: 1.10\nstages:\n  - stage: b\n    after: 3\n    a: [1.5, true, ~, no, 007, 99999999999999999999]\n";
         let json = r#"{"title":"1.10","stages":[{"stage":"b","after":3,"a":[1.5,true,null,"no","007","99999999999999999999"]}]}"#;
         assert_eq!(to_json(yaml).as_deref(), Some(json));

@@ -94,7 +94,7 @@ fn values_cannot_leave_the_path_or_add_a_header() {
 }
 
 #[test]
-fn forms_nest_with_brackets() {
+fn nested_form_fields_use_bracket_notation() {
     let form = |fields: &str| {
         let body = format!(r#"{{"operation":"charge","fields":{fields}}}"#);
         request(&action(ActionKind::Webhook, &body)).map(|request| request.payload)
@@ -153,7 +153,7 @@ fn authentication_names_its_credentials_and_its_feature_level() {
 }
 
 #[test]
-fn rules_decide_what_a_response_means() {
+fn response_rules_choose_between_success_retry_and_failure() {
     let crm = crm();
     let judge = |action: &Action, status, body: &str| {
         crm.call(action).unwrap().judge(&Response {

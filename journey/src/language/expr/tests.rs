@@ -238,7 +238,7 @@ fn logic_absorbs_unknown_and_errors_on_both_sides() {
 }
 
 #[test]
-fn has_is_false_where_nothing_arrived() {
+fn has_is_false_for_a_missing_value() {
     expect(&[
         ("has(Books.Invoice.Status)", "true"),
         ("has(Desk.Department.Status)", "false"),
@@ -253,7 +253,7 @@ fn has_is_false_where_nothing_arrived() {
 }
 
 #[test]
-fn operators_and_functions() {
+fn operators_and_functions_give_the_expected_values_and_errors() {
     expect(&[
         ("1 + 2 * 3 - 4", "3"),
         ("7 / 2", "3"),
@@ -358,7 +358,7 @@ fn invalid_expressions_are_refused() {
 }
 
 #[test]
-fn a_condition_is_shown_in_its_parts() {
+fn each_top_level_operand_of_a_condition_is_evaluated_separately() {
     let customer = customer();
     let signal = signal();
     let execution = execution();

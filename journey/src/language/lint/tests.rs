@@ -158,7 +158,7 @@ fn preempted_rules_are_reported() {
 }
 
 #[test]
-fn names_that_nothing_provides() {
+fn undefined_names_and_invalid_action_keys_are_reported() {
     let with = |head: &str, way: &str| {
         format!(
             "{ENTRY}{head}\nstages:\n - stage: x\n   transitions: [{{ to: y, {way} }}]\n - {{ stage: y, end: done }}"

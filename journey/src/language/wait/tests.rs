@@ -43,7 +43,7 @@ fn amsterdam() -> TimeZone {
 }
 
 #[test]
-fn spans_are_read() {
+fn durations_are_parsed_or_rejected_with_a_reason() {
     let cases: &[(&str, Result<i64, &str>)] = &[
         ("90s", Ok(90)),
         ("3d", Ok(259_200)),
@@ -99,7 +99,7 @@ fn calendar_spans_follow_the_zone() {
 }
 
 #[test]
-fn fields_dates_and_business_hours() {
+fn field_date_and_business_waits_give_the_expected_due_times() {
     let field = |text: &str, offset: &str, at: Option<i8>| WaitKind::Field {
         field: Expression::parse(text).unwrap(),
         offset: exact(offset).unwrap(),

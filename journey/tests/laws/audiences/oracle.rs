@@ -136,6 +136,7 @@ impl Condition {
                 (false, false) => Some(!decisive),
             }
         };
+
         Some(match self {
             Condition::PlanIs(wanted) => plan? == *wanted,
             Condition::PlanIsNot(unwanted) => plan? != *unwanted,

@@ -146,6 +146,7 @@ impl Run {
             self.simulation.signal(repeated);
             return;
         }
+
         let now = self.now();
         let in_seconds = |seconds| now.plus(Span::from_seconds(seconds));
         // Give each signal with attributes a distinct time. With equal times, the attribute's value
@@ -176,8 +177,10 @@ impl Run {
             trace: None,
             address_time: None,
         };
+
         self.simulation.signal(&signal);
         self.sent.insert(sent.number, signal);
+
         if let Some(other) = sent.links {
             self.merge(sent.customer, other);
         }

@@ -28,7 +28,7 @@ fn formats_follow_the_language() {
 }
 
 #[test]
-fn the_customer_comes_before_the_journey_and_the_journey_before_the_workspace() {
+fn format_settings_prefer_the_customer_then_the_journey_then_the_workspace() {
     let text = parse(r#"{{ now | date: "%B %H" }} {{ "2027-01-05" | date: "%d" }}"#);
     let base = |keys: &str| {
         let journey = format!(

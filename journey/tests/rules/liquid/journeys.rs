@@ -20,7 +20,7 @@ stages:
 }
 
 #[test]
-fn actions_run_tags_over_signals_and_facts() {
+fn liquid_tags_in_actions_can_read_signals_and_facts() {
     let table = r#"
         log: '{% for i in shop.cart.items %}{{ i.n }}{{ i.n * 2 }}{% endfor %} of {{ shop.cart.items.size }}' => "1224 of 2"
         log: '{{ shop.cart.size | downcase }}' => "xl"
@@ -80,6 +80,7 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
         world.step("0s", "shop.cart.left");
         assert!(world.bodies().concat().contains(&tag), "{text}");
     }
+
     for valid_at_level_9 in [
         "webhook: { to: mailer, body: '%unsubscribe_url%' }",
         "email: { to: a@b.c, subject: Hi, text: '{% raw %}%unsubscribe_url%{% endraw %}' }",
@@ -87,6 +88,7 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
         let text = journey(valid_at_level_9);
         assert!(!compile(&text).features.contains(&Feature::RelayTags));
     }
+
     for mistake in [
         "email: { to: a@b.c, subject: Hi, text: '%unsubscribe_url% *|FNAME|*' }",
         "email: { to: a@b.c, subject: Hi, text: '{% unsubscribe %}' }",
@@ -101,7 +103,7 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
 }
 
 #[test]
-fn only_the_customer_reads_the_customers_formats() {
+fn the_customers_locale_applies_only_to_messages_sent_to_them() {
     let table = "
         email: { to: '{{ customer.address }}', subject: TEXT, text: Hi } => janvier 09
         call: { to: sms, text: TEXT } => janvier 09

@@ -47,6 +47,7 @@ fn random_texts_never_panic_or_turn_a_value_into_markup() {
             let at = random.below(text.len());
             text[at] = ['{', '}', '%', '-', '\'', '(', ']', '|', 'é', '\\'][random.below(10)];
         }
+
         let text = String::from_iter(text);
         match Template::parse_as(&text, Syntax::Liquid) {
             // An error without a position would mean that the parser panicked.
@@ -63,5 +64,6 @@ fn random_texts_never_panic_or_turn_a_value_into_markup() {
             }
         }
     }
+
     assert!(rendered > SEEDS / 2, "only {rendered} texts were rendered");
 }

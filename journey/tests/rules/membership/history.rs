@@ -34,7 +34,7 @@ fn two_incomplete_counts_admit_nobody() {
 }
 
 #[test]
-fn a_period_that_is_added_after_retention_waits_from_the_cut() {
+fn a_period_added_after_history_expired_counts_from_the_retention_cutoff() {
     let mut world = world(IS_PRO);
     world.step("0s", FREE);
     let mut customer = customer(&world).clone();
@@ -48,7 +48,7 @@ fn a_period_that_is_added_after_retention_waits_from_the_cut() {
 }
 
 #[test]
-fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
+fn a_join_is_not_announced_if_only_an_expiring_history_gap_causes_it() {
     const FEW: &str = "count(shop.order, 200d) < 2";
     let save = |when: &str, revision: u64, at: Time| {
         let saved = Saved { audience: audience(when), revision, at, is_heard: true };
