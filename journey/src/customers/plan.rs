@@ -158,22 +158,7 @@ pub fn plan_capped(
         change.early = Some(early);
     }
 
-    let audiences = catalog.audiences();
-    if !audiences.is_empty() {
-        let is_asked = audiences.asks_about(&signal.kind) || signal.kind == IMPORTED;
-        if is_new && (is_asked || change.is_remembered() || catalog.may_record(&signal.kind)) {
-            audiences.begin(Arc::make_mut(&mut customer));
-        }
-
-        let had_record = customer.audiences.record().known_since.is_some();
-        // Report the new memberships only if the customer has been evaluated before, or the signal
-        // is an import or a type that an audience counts. Otherwise they alone would cause a record
-        // to be created for an unknown customer.
-        if audiences.observe(&mut customer, signal, &change, moment.at) && (had_record || is_asked)
-        {
-            change.audiences = Some(customer.audiences.clone());
-        }
-    }
+    update_memberships(catalog, &mut customer, &mut change, signal, is_new, moment.at);
 
     let listening = catalog.listening(&signal.kind);
     let mut planning = Planning {
@@ -214,6 +199,34 @@ pub fn plan_capped(
         meets_hold: planning.meets_hold,
         change,
         customer,
+    }
+}
+
+/// Applies a signal to the customer's audience memberships, and adds the result to `change`.
+fn update_memberships(
+    catalog: &dyn Catalog,
+    customer: &mut Arc<Customer>,
+    change: &mut CustomerChange,
+    signal: &Signal,
+    is_new: bool,
+    now: Time,
+) {
+    let audiences = catalog.audiences();
+    if audiences.is_empty() {
+        return;
+    }
+
+    let is_asked = audiences.asks_about(&signal.kind) || signal.kind == IMPORTED;
+    if is_new && (is_asked || change.is_remembered() || catalog.may_record(&signal.kind)) {
+        audiences.begin(Arc::make_mut(customer));
+    }
+
+    // Report the new memberships only if the customer has been evaluated before, or the signal is
+    // an import or a type that an audience counts. Otherwise they alone would cause a record to be
+    // created for an unknown customer.
+    let had_record = customer.audiences.record().known_since.is_some();
+    if audiences.observe(customer, signal, change, now) && (had_record || is_asked) {
+        change.audiences = Some(customer.audiences.clone());
     }
 }
 

@@ -69,7 +69,7 @@ pub(super) fn is_name_part(c: char) -> bool {
 /// The name that a text starts with, and what follows it.
 pub(super) fn name(text: &str) -> Option<(&str, &str)> {
     let after_first = text.strip_prefix(|c: char| c.is_ascii_alphabetic() || c == '_')?;
-    let after_first = after_first.trim_start_matches(is_name_part);
-    let rest = after_first.strip_prefix('?').unwrap_or(rest);
+    let after_name = after_first.trim_start_matches(is_name_part);
+    let rest = after_name.strip_prefix('?').unwrap_or(after_name);
     Some((&text[..text.len() - rest.len()], rest.trim_start()))
 }
