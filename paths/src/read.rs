@@ -15,8 +15,8 @@
 //! # Ok::<(), sojourn_paths::read::Error>(())
 //! ```
 
+mod attribute_list;
 mod event;
-mod kept;
 mod markup;
 mod ocel;
 mod tag;

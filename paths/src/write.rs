@@ -23,11 +23,11 @@
 //! ```
 
 mod csv;
+mod event_merger;
 mod ocel_json;
 mod ocel_xml;
 mod outline;
 mod plain;
-mod together;
 mod xes;
 
 pub use csv::text_cell;

@@ -1,6 +1,5 @@
 //! `path`: analyses customer paths, from an event log or from a server's signals.
 
-mod asked;
 mod attribution;
 mod compare;
 mod conformance;
@@ -9,16 +8,17 @@ mod definitions;
 mod draft;
 mod drift;
 mod export;
-mod found;
 mod graph;
+mod log_args;
 mod overview;
 mod put;
 mod read;
+mod report_set;
 mod signal;
 
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output};
-use asked::{LogArgs, Wanted};
+use log_args::{LogArgs, Wanted};
 use sojourn_paths::report;
 use sojourn_sdk::wire::DefinitionChange;
 

@@ -10,8 +10,8 @@ mod xml;
 
 pub use index::{ObjectType, ObjectTypeError, Objects};
 
+use super::attribute_list::Kept;
 use super::event::{Attribute, Case, Event, Kind, key};
-use super::kept::Kept;
 use super::{Error, markup::Markup};
 use json::JsonParts;
 use std::collections::{HashSet, VecDeque};

@@ -2,8 +2,8 @@
 //! attributes precede its events, so traces do not need to be buffered.
 
 use super::Error;
+use super::attribute_list::Kept;
 use super::event::{Attribute, Case, Event, Kind, Value, key};
-use super::kept::Kept;
 use super::markup::{Markup, Piece};
 use super::tag::Tag;
 use super::unnamed::Unnamed;

@@ -3,11 +3,11 @@
 
 use super::counts::Distinct;
 use super::edges::Places;
-use super::judged::{LEAST, Tests, Two, medians, shares};
+use super::significance::{LEAST, Tests, Two, medians, shares};
 use super::types::{
     ComparedActivity, ComparedDuration, ComparedShare, ComparedStep, Comparison, StepDifference,
 };
-use super::{Goals, ReportError, Scope, chance};
+use super::{Goals, ReportError, Scope, p_values};
 use crate::filter;
 use crate::log::Activity;
 use crate::query::Compare;
@@ -152,7 +152,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         let from = of_one[0].from as usize;
         let times: Vec<Two> = of_one.iter().map(|pair| pair.times).collect();
         left[from] = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
-        following[from] = tests.add(groups.having[from], || chance::of_counts(&times));
+        following[from] = tests.add(groups.having[from], || p_values::of_counts(&times));
     }
 
     let waiting: Vec<_> = groups.pairs.iter().map(|p| tests.times(&p.waits)).collect();

@@ -5,10 +5,10 @@
 //! customers who are still within the usual time do not appear to have stopped.
 
 use super::edges::Places;
-use super::judged::{LEAST, Tests, Two, medians, shares};
+use super::significance::{LEAST, Tests, Two, medians, shares};
 use super::statistics::{instant, seconds};
 use super::types::{self, StepDifference};
-use super::{Scope, chance};
+use super::{Scope, p_values};
 use crate::calendar::DAY;
 use crate::log::{Activity, Log};
 use crate::query::Drift;
@@ -67,7 +67,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     for of_one in steps.chunk_by(|a, b| a.from == b.from) {
         let times: Vec<Two> = of_one.iter().map(|step| step.times).collect();
         let all = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
-        let test = tests.add(all, || chance::of_counts(&times));
+        let test = tests.add(all, || p_values::of_counts(&times));
         if test.is_none() {
             too_few.push(log.name(of_one[0].from).to_owned());
         }

@@ -1,8 +1,8 @@
 //! Writes OCEL 2.0 as JSON.
 
+use super::event_merger::{Shared, Together};
 use super::outline::{Kinds, Outline, activity, kind_name, own};
 use super::plain::plain;
-use super::together::{Shared, Together};
 use crate::read::{Attribute, Event, Kind, Value, key};
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};

@@ -1,10 +1,10 @@
 //! Writes OCEL 2.0 as XML, in the order that other programs require: types, objects and then
 //! events.
 
+use super::event_merger::{Shared, Together};
 use super::ocel_json::ALWAYS;
 use super::outline::{Kinds, Outline, activity, kind_name, own};
 use super::plain::{for_xml, plain};
-use super::together::{Shared, Together};
 use crate::read::{Attribute, Event, Kind, key};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event as Xml};

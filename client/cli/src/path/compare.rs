@@ -1,6 +1,6 @@
 //! `path compare`: compares two groups of customers.
 
-use super::asked::{LogArgs, Wanted, conditions};
+use super::log_args::{LogArgs, Wanted, conditions};
 use crate::exit::CliError;
 use crate::show::{count, decimal, span};
 use crate::table::{Align, Table};

@@ -1,6 +1,6 @@
 //! `path conformance`: shows where customers deviate from a model.
 
-use super::asked::{LogArgs, Wanted};
+use super::log_args::{LogArgs, Wanted};
 use crate::exit::CliError;
 use crate::show::{count, decimal};
 use crate::table::{Align, Table};

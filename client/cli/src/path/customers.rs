@@ -1,6 +1,6 @@
 //! `path customers`: lists the customers that match a filter.
 
-use super::found::Found;
+use super::report_set::Found;
 use crate::exit::CliError;
 use crate::output::Output;
 use crate::show::{count, span};

@@ -1,7 +1,7 @@
 //! `path draft`: generates a journey from the most frequent paths and tests it on the customers who
 //! took them.
 
-use super::asked::{LogArgs, invalid};
+use super::log_args::{LogArgs, invalid};
 use super::read::Called;
 use crate::exit::CliError;
 use crate::show::count;

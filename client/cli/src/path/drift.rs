@@ -1,7 +1,7 @@
 //! `path drift`: detects recent changes in customer behaviour.
 
-use super::asked::{LogArgs, Wanted};
 use super::compare::period_differences;
+use super::log_args::{LogArgs, Wanted};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output};

@@ -1,6 +1,6 @@
 //! `path graph`: prints the directly-follows graph for Mermaid or Graphviz.
 
-use super::found::Found;
+use super::report_set::Found;
 use crate::exit::CliError;
 use crate::show::{count, span};
 use sojourn_journey::language::graph::{dot_text, mermaid_text};

@@ -1,6 +1,6 @@
 //! `path overview`: prints the main reports as tables.
 
-use super::found::Found;
+use super::report_set::Found;
 use crate::exit::CliError;
 use crate::show::{count, decimal, span};
 use crate::table::{Align, Table};

@@ -1,7 +1,7 @@
 //! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the
 //! original activity names.
 
-use super::asked::invalid;
+use super::log_args::invalid;
 use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;

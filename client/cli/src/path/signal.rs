@@ -2,7 +2,7 @@
 //! from the request and the customer, so repeating the command within `limits.dedup_seconds`
 //! reaches no one twice.
 
-use super::asked::{Ages, LogArgs, Wanted};
+use super::log_args::{Ages, LogArgs, Wanted};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output, args};

@@ -1,8 +1,8 @@
 //! Selects the events that a path command analyses, and fetches reports on them from a file or a
 //! server.
 
-use super::found::{Found, is_one_report};
 use super::read::{self, Called, LeftOut};
+use super::report_set::{Found, is_one_report};
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use crate::period::TimeArg;

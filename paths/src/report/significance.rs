@@ -1,7 +1,7 @@
 //! Decides whether the difference between two groups is both significant and large enough to
 //! report.
 
-use super::chance;
+use super::p_values;
 use super::statistics::{share, statistics};
 
 /// The family-wise significance level: the accepted probability of any false positive among a
@@ -27,12 +27,12 @@ impl Tests {
     /// Tests whether the share `part / whole` differs between the two groups.
     pub fn shares(&mut self, part: Two, whole: Two) -> Option<usize> {
         let rest = [whole[0] - part[0], whole[1] - part[1]];
-        self.add(whole, || chance::of_counts(&[part, rest]))
+        self.add(whole, || p_values::of_counts(&[part, rest]))
     }
 
     pub fn times(&mut self, times: &[Vec<i64>; 2]) -> Option<usize> {
         let sizes = [times[0].len() as u64, times[1].len() as u64];
-        self.add(sizes, || chance::of_times(&times[0], &times[1]))
+        self.add(sizes, || p_values::of_times(&times[0], &times[1]))
     }
 
     /// Runs a test and returns its index, or returns `None` if either group is smaller than
@@ -47,7 +47,7 @@ impl Tests {
 
     /// Applies Holm's correction once all tests have been added.
     pub fn judged(self) -> Judged {
-        Judged { counts: chance::holm(&self.0, LEVEL), tests: self.0 }
+        Judged { counts: p_values::holm(&self.0, LEVEL), tests: self.0 }
     }
 }
 
