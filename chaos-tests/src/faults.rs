@@ -156,7 +156,8 @@ mod tests {
     }
 
     #[test]
-    fn a_process_sees_a_full_disk_a_failing_fsync_and_another_time() -> Result<()> {
+    fn injected_faults_give_a_process_a_full_disk_a_failing_fsync_and_a_shifted_clock() -> Result<()>
+    {
         let folder = tempfile::tempdir()?;
         let faults = Faults::none(folder.path())?;
         let path = folder.path().join("file");

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_owners_of_a_term_are_wrong_unless_the_higher_one_follows() {
+    fn two_owners_in_one_term_conflict_unless_the_higher_node_id_claims_last() {
         let mut seen = OwnerObservations::default();
         seen.claims((0, 1), 1, Instant::now());
         seen.claims((0, 1), 2, Instant::now());

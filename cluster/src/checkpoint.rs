@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_base_is_due_when_the_deltas_outweigh_half_of_it() {
+    fn a_full_checkpoint_is_due_when_deltas_exceed_half_of_the_base() {
         let generation = |stored_bytes| Generation { stored_bytes, ..Generation::default() };
         let manifest = |sizes: &[u64]| Manifest {
             cover: None,

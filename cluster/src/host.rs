@@ -451,16 +451,17 @@ impl HostShared {
 
     fn look(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
-        let mut sum = 0;
+        let mut total_bytes = 0;
 
         // Stagger periodic checkpoints across their interval. Running them all at once would delay
         // signals for seconds.
-        let looks = self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
-        let mut turns = (groups.len() as u128).div_ceil(looks.max(1));
+        let polls_per_interval =
+            self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
+        let mut turns = (groups.len() as u128).div_ceil(polls_per_interval.max(1));
         let mut largest: Option<(u64, &Group)> = None;
         for group in &groups {
             let bytes = group.replica().replay_bytes();
-            sum += bytes;
+            total_bytes += bytes;
             if largest.is_none_or(|(most, _)| bytes > most) {
                 largest = Some((bytes, group));
             }
@@ -474,7 +475,7 @@ impl HostShared {
         }
 
         if let Some((_, group)) = largest
-            && sum > self.cfg.replay_bytes
+            && total_bytes > self.cfg.replay_bytes
         {
             // Force the checkpoint, because the group may be below its own threshold.
             self.ask_now(group);

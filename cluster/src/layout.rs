@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_layout_follows_another_version_of_the_same_shards() {
+    fn a_successor_layout_needs_the_next_version_and_the_same_shard_count() {
         let first = Layout::new(1, vec![vec![1, 2, 3], vec![2, 3, 1]]).expect("a layout");
         let next = first.follow(2, vec![vec![1, 2, 4], vec![2, 3, 1]]).expect("one voter changed");
         assert_eq!(

@@ -177,14 +177,14 @@ impl RaftNetwork<TypeConfig> for Peer {
             (self.ask(frame, &option).await?, end)
         } else {
             let network = &self.network;
-            let asks =
+            let send_frame =
                 |frame, within| network.transport.ask(self.target, network.group, frame, within);
-            let mut beat = None;
+            let mut heartbeat = None;
             if self.appending.as_ref().is_some_and(|a| a.covers(&rpc)) {
                 // openraft counts the retry as a heartbeat, so the follower must receive one.
                 let rpc = AppendEntriesRequest { entries: Vec::new(), ..rpc };
                 let (frame, _) = wire::append(&rpc, APPEND_BYTES);
-                beat = Some(asks(frame, option.hard_ttl()));
+                heartbeat = Some(send_frame(frame, option.hard_ttl()));
             } else {
                 let (frame, cut) = wire::append(&rpc, APPEND_BYTES);
                 drop(rpc);
@@ -193,7 +193,7 @@ impl RaftNetwork<TypeConfig> for Peer {
                     prev,
                     last: cut.or(end),
                     sent,
-                    answer: Mutex::new(asks(frame, APPENDED_WITHIN)),
+                    answer: Mutex::new(send_frame(frame, APPENDED_WITHIN)),
                 });
             }
 
@@ -203,9 +203,9 @@ impl RaftNetwork<TypeConfig> for Peer {
             let last = appending.last;
             sent = appending.sent;
             // If openraft cancels the call here, its retry resumes the wait.
-            let asked = disputed(beat, appending.answer.get_mut()).await;
+            let response = disputed(heartbeat, appending.answer.get_mut()).await;
             self.appending = None;
-            (self.answer(asked)?, last)
+            (self.answer(response)?, last)
         };
 
         let FrameBody::AppendAnswer(answer) = answer else {

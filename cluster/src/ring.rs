@@ -180,13 +180,13 @@ mod tests {
     }
 
     #[test]
-    fn one_node_gets_everything() {
+    fn a_single_node_is_assigned_every_shard() {
         assert_eq!(Ring::new(&nodes(1, 1), VIRTUAL_NODES).propose(4, 3), vec![vec![1]; 4]);
         assert_eq!(Ring::new(&[], VIRTUAL_NODES).propose(2, 3), vec![Vec::<NodeId>::new(); 2]);
     }
 
     #[test]
-    fn this_proposal_never_changes() {
+    fn the_proposed_placement_is_stable() {
         // Any node may plan a change, so all releases should agree on the ring.
         let placed = Ring::new(&nodes(5, 5), VIRTUAL_NODES).propose(8, 3);
         assert_eq!(

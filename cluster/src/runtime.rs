@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ticks_fall_together_and_keep_their_pace() {
+    fn nearby_deadlines_round_to_the_same_tick() {
         let start = Instant::now();
         tick_from(start);
         let after = |ms| start + Duration::from_millis(ms);

@@ -133,7 +133,7 @@ fn entry(term: u64, index: u64, text: &'static str) -> crate::types::Entry {
 }
 
 #[tokio::test]
-async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
+async fn truncated_entries_stay_hidden_across_restarts_and_later_appends() {
     use openraft::RaftLogReader;
     use openraft::storage::RaftLogStorageExt;
 
@@ -207,7 +207,7 @@ async fn a_bounded_read_is_never_empty() {
 }
 
 #[tokio::test]
-async fn purging_keeps_the_bytes_asked_for() {
+async fn purging_retains_the_requested_number_of_bytes() {
     use openraft::storage::RaftLogStorageExt;
     let dir = tempfile::tempdir().expect("a folder");
     let (_guard, _writer, mut log, _sm) = parts(&dir, 1 << 20);
@@ -224,7 +224,7 @@ async fn purging_keeps_the_bytes_asked_for() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_truncation_replaced_is_never_read_again() {
+async fn entries_replaced_after_a_truncation_are_never_read_again() {
     use openraft::RaftLogReader;
     use openraft::storage::RaftLogStorageExt;
     let executor =
@@ -249,7 +249,7 @@ async fn what_a_truncation_replaced_is_never_read_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
+async fn a_rejoining_replica_recovers_its_vote_and_last_position_from_the_tombstone() {
     use crate::log::{LogStore, MetaKey, Op};
     use crate::types::Vote;
     use openraft::storage::RaftLogStorageExt;

@@ -140,7 +140,7 @@ fn a_group_can_be_forgotten_while_applying_waits_for_its_checkpoint() {
 }
 
 #[test]
-fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
+fn a_state_machine_panic_fails_the_checkpoint_without_losing_state() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (host, group, ledger) = own_shard(config(dir.path())).await;

@@ -97,7 +97,7 @@ fn a_log_cut_short_anywhere_in_its_last_record_opens_without_it() {
 }
 
 #[test]
-fn a_flipped_bit_within_the_last_file_is_damage_and_can_be_cut() {
+fn a_flipped_bit_in_the_last_log_file_is_detected_and_can_be_truncated() {
     let dir = tempfile::tempdir().expect("a folder");
     fill(dir.path(), 20);
     let (last, bytes) = files(dir.path()).pop().expect("a file");
@@ -150,7 +150,7 @@ fn damage_in_an_older_file_is_found_and_named() {
 }
 
 #[test]
-fn a_missing_file_is_damage_too() {
+fn a_missing_log_file_is_reported_as_damage() {
     let dir = tempfile::tempdir().expect("a folder");
     fill(dir.path(), 200);
     let all = files(dir.path());
@@ -263,7 +263,7 @@ fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
 }
 
 #[test]
-fn a_damaged_checkpoint_is_kept_while_nothing_can_take_its_place() {
+fn a_damaged_checkpoint_is_kept_if_the_state_cannot_be_rebuilt() {
     let log = Arc::new(SimLog::new());
     let checkpoints = Arc::new(SimCheckpoints::new());
     let env =

@@ -16,7 +16,7 @@ use std::sync::Arc;
 const OTHER: GroupId = GroupId(2);
 
 #[test]
-fn a_group_is_closed_and_opened_again_while_another_goes_on() {
+fn a_group_can_be_closed_and_reopened_without_affecting_another() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (host, group, ledger) = own_shard(config(dir.path())).await;

@@ -53,7 +53,7 @@ async fn open(node: &Alone, hello: Option<proto::Hello>) -> Result<Opened, Statu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn strangers_are_refused_with_the_reason() {
+async fn invalid_peer_greetings_are_rejected_with_a_reason() {
     let node = alone(peer_config(1)).await;
     let cases = [
         (None, "does not identify its sender"),

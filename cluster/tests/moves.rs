@@ -49,7 +49,7 @@ fn same_history(world: &World, at: sojourn_cluster::Position) {
 }
 
 #[test]
-fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
+fn a_follower_that_was_down_catches_up_from_a_snapshot_and_history() {
     world(async |world| {
         *world = World::with(forgetful()).await;
         say_many(world, "first", 300).await;
@@ -122,7 +122,7 @@ fn an_interrupted_snapshot_is_retried_and_its_history_resumes() {
 }
 
 #[test]
-fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
+fn a_snapshot_survives_broken_connections_and_respects_its_rate_limit() {
     world(async |world| {
         *world = World::with(|cfg| {
             cfg.keep_log_bytes = 0;
@@ -235,7 +235,7 @@ fn a_new_node_takes_the_place_of_a_voter() {
 
 #[test]
 #[ignore = "slow"]
-fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
+fn a_new_voter_can_be_elected_by_a_voter_that_missed_the_membership_change() {
     world(async |world| {
         // Node 4 stands first and wins ties. Node 3, the new voter, stands last.
         for id in [1, 2, 4] {
@@ -290,7 +290,7 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
 }
 
 #[test]
-fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
+fn a_removed_node_deletes_its_replica_and_can_rejoin() {
     world(async |world| {
         *world = World::with(forgetful()).await;
         say_many(world, "first", 200).await;
@@ -338,7 +338,7 @@ fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
 }
 
 #[test]
-fn what_is_kept_for_slow_followers_lets_the_log_shrink_to_its_limit() {
+fn retention_for_slow_followers_does_not_keep_the_log_above_its_limit() {
     let small = |cfg: &mut sojourn_cluster::HostConfig| {
         cfg.log_files.file_bytes = 64 << 10;
         cfg.log_files.purge_bytes = 512 << 10;
@@ -405,7 +405,7 @@ fn invalid_membership_changes_are_rejected_with_a_reason() {
 }
 
 #[test]
-fn a_node_that_moves_is_found_again() {
+fn a_node_is_reachable_after_its_address_changes() {
     world(async |world| {
         *world = World::of_three().await;
         world.say("before").await;

@@ -50,7 +50,7 @@ fn proposals_reach_every_replica() {
 }
 
 #[test]
-fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
+fn a_killed_owner_is_replaced_without_losing_acknowledged_entries() {
     world(async |world| {
         *world = World::of_three().await;
         let mut acknowledged = BTreeMap::new();
@@ -131,7 +131,7 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
 }
 
 #[test]
-fn the_leadership_is_given_to_a_voter_and_comes_back() {
+fn leadership_transfers_only_to_an_eligible_voter_that_has_caught_up() {
     world(async |world| {
         *world = World::of_three().await;
         let mut owner = world.owner().await;
@@ -274,7 +274,7 @@ fn a_large_entry_on_a_slow_wire_is_sent_once() {
 }
 
 #[test]
-fn an_owner_that_no_majority_answers_owns_nothing_until_one_does() {
+fn an_owner_without_a_majority_steps_down_until_the_majority_returns() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;
@@ -431,7 +431,7 @@ async fn given_three_times(world: &mut World) {
 }
 
 #[test]
-fn all_three_come_back_from_their_logs() {
+fn all_three_nodes_recover_from_their_logs_after_a_restart() {
     world(async |world| {
         *world = World::of_three().await;
         for n in 0..20 {

@@ -210,7 +210,7 @@ proptest! {
 }
 
 #[test]
-fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
+fn replicas_are_spread_across_zones_with_only_unavoidable_imbalance() {
     // With just three zones, a node that is alone in its zone holds a replica of every shard.
     let mut all = nodes(7);
     for node in &mut all {
@@ -260,7 +260,7 @@ fn missing_replicas_are_restored_before_nodes_are_drained() {
 }
 
 #[test]
-fn a_shard_without_a_majority_is_left_and_reported() {
+fn a_shard_without_a_majority_is_left_unchanged_and_reported() {
     let layout = Layout::new(7, vec![vec![1, 2, 3], vec![1, 4, 5]]).expect("a layout");
     let mut all = nodes(6);
     all[1].standing = Standing::Dead;

@@ -86,7 +86,7 @@ fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
 }
 
 #[test]
-fn the_machine_closes_its_group_and_no_other() {
+fn a_state_machine_panic_closes_only_its_own_group() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let host = open(dir.path()).await;
@@ -147,7 +147,7 @@ fn the_machine_closes_its_group_and_no_other() {
 }
 
 #[test]
-fn entries_are_refused_before_they_are_proposed() {
+fn oversized_entries_and_invalid_open_requests_are_rejected() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (host, group, _) =
@@ -193,7 +193,7 @@ fn a_confirmed_read_sees_everything_acknowledged_before() {
 }
 
 #[test]
-fn without_a_majority_nobody_owns() {
+fn a_group_without_a_majority_has_no_owner() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let host = open(dir.path()).await;

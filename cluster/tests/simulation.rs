@@ -210,7 +210,7 @@ fn crash_often(seed: u64, rounds: u64) -> Observations {
 }
 
 #[test]
-fn what_was_acknowledged_outlives_every_crash() {
+fn acknowledged_entries_survive_every_crash() {
     let mut sum = Observations::default();
     for seed in 1..=scale::scaled(8) as u64 {
         let seen = crash_often(seed, 25);

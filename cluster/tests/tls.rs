@@ -130,7 +130,7 @@ async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Resul
 }
 
 #[test]
-fn frames_snapshots_and_services_go_with_tls() {
+fn replication_and_snapshots_work_over_tls() {
     let authority = Authority::new("one");
     let dir = folder();
     let tls = authority.issue(dir.path(), "127.0.0.1");
@@ -284,7 +284,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
 }
 
 #[tokio::test]
-async fn files_that_cannot_be_used_are_named() {
+async fn unusable_tls_files_are_named_in_the_error() {
     let authority = Authority::new("one");
     let dir = folder();
     let why = |tls: PeerTls| {
@@ -311,7 +311,7 @@ async fn files_that_cannot_be_used_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_date_of_a_certificate_is_known_and_named() {
+async fn certificate_expiry_appears_in_metrics_and_handshake_errors() {
     let authority = Authority::new("one");
     let here = folder();
     let there = folder();

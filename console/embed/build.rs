@@ -29,7 +29,7 @@ const SOURCES: [&str; 8] = [
 ];
 /// Source directories, which are copied without tests and generated files.
 const FOLDERS: [&str; 3] = ["examples", "public", "src"];
-const MADE: &str = "src/api/generated";
+const GENERATED_DIR: &str = "src/api/generated";
 
 fn main() {
     println!("cargo::rerun-if-env-changed=SOJOURN_CONSOLE");
@@ -37,18 +37,18 @@ fn main() {
     let wanted = std::env::var("SOJOURN_CONSOLE").unwrap_or_default();
     let here = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
-    let code = code(&wanted, &here, &out);
+    let code = embedding_code(&wanted, &here, &out);
     fs::write(out.join("files.rs"), code).expect("OUT_DIR can be written");
 }
 
 /// Returns Rust code that embeds the console built from `here`, or that states why it is missing.
-pub(crate) fn code(wanted: &str, here: &Path, out: &Path) -> String {
+pub(crate) fn embedding_code(wanted: &str, here: &Path, out: &Path) -> String {
     let schemas = here.join("embed/descriptors.bin");
     println!("cargo::rerun-if-changed={}", schemas.display());
     let made = if wanted == "off" {
         Err("it was built with SOJOURN_CONSOLE=off".to_owned())
     } else {
-        make(here, &folder(out), &schemas)
+        build_console(here, &build_directory(out), &schemas)
     };
     let (files, missing) = match made {
         Ok(dist) => (embed(&dist, out), None),
@@ -69,13 +69,13 @@ pub(crate) fn code(wanted: &str, here: &Path, out: &Path) -> String {
 /// Returns the console's build directory, which all builds of a profile share. `out` is
 /// `PROFILE/build/sojourn-console-HASH/out`, and the hash differs between `cargo build -p` and a
 /// workspace build.
-fn folder(out: &Path) -> PathBuf {
+fn build_directory(out: &Path) -> PathBuf {
     out.ancestors().nth(3).unwrap_or(out).join("console")
 }
 
 /// Copies the sources to `work`, builds them if they have changed, and returns the output
 /// directory.
-fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
+fn build_console(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
     let text = |e: std::io::Error| e.to_string();
     for source in FOLDERS {
         // Drop files that have been deleted since the last build.
@@ -85,7 +85,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
     // Watching the whole directory also catches new examples, which no source file names.
     println!("cargo::rerun-if-changed=examples");
     let described = fs::read(schemas).map_err(|e| format!("the schemas: {e}"))?;
-    let mut sources = sum("schemas", &described);
+    let mut sources = hash_file("schemas", &described);
     for source in SOURCES.iter().chain(&FOLDERS) {
         let copied = copy(here, Path::new(source), work);
         sources = sources.wrapping_add(copied.map_err(|e| format!("{source}: {e}"))?);
@@ -122,7 +122,7 @@ fn make(here: &Path, work: &Path, schemas: &Path) -> Result<PathBuf, String> {
 }
 
 /// Hashes a file's name and content. The hashes of several files are added together.
-fn sum(name: &str, content: &[u8]) -> u64 {
+fn hash_file(name: &str, content: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
     (name, content).hash(&mut hasher);
     hasher.finish()
@@ -132,7 +132,7 @@ fn sum(name: &str, content: &[u8]) -> u64 {
 /// combined hash.
 fn copy(from: &Path, path: &Path, to: &Path) -> std::io::Result<u64> {
     let name = path.to_string_lossy();
-    if path == Path::new(MADE) || name.contains(".test.ts") {
+    if path == Path::new(GENERATED_DIR) || name.contains(".test.ts") {
         return Ok(0);
     }
     let source = from.join(path);
@@ -151,7 +151,7 @@ fn copy(from: &Path, path: &Path, to: &Path) -> std::io::Result<u64> {
     }
     let content = fs::read(source)?;
     fs::write(target, &content)?;
-    Ok(sum(&name, &content))
+    Ok(hash_file(&name, &content))
 }
 
 fn npm(work: &Path, schemas: &Path, args: &[&str]) -> Result<(), String> {
@@ -182,7 +182,7 @@ fn npm(work: &Path, schemas: &Path, args: &[&str]) -> Result<(), String> {
 /// Compresses the files and returns the code that includes them.
 fn embed(dist: &Path, out: &Path) -> String {
     let mut files = Vec::new();
-    list(dist, dist, &mut files);
+    collect_files(dist, dist, &mut files);
     files.sort();
     let packed = out.join("packed");
     let _ = fs::remove_dir_all(&packed);
@@ -196,7 +196,7 @@ fn embed(dist: &Path, out: &Path) -> String {
         let compressed = gzip.finish().expect("memory can be written");
         fs::write(&target, compressed).expect("OUT_DIR can be written");
         let path = format!("/{}", file.to_string_lossy().replace('\\', "/"));
-        let kind = kind(file.extension());
+        let kind = media_type(file.extension());
         writeln!(
             code,
             "    File {{ path: {path:?}, kind: {kind:?}, gzip: include_bytes!({:?}) }},",
@@ -207,18 +207,18 @@ fn embed(dist: &Path, out: &Path) -> String {
     code
 }
 
-fn list(root: &Path, folder: &Path, files: &mut Vec<PathBuf>) {
+fn collect_files(root: &Path, folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("vite has just written it") {
         let path = entry.expect("an entry of the folder").path();
         if path.is_dir() {
-            list(root, &path, files);
+            collect_files(root, &path, files);
         } else {
             files.push(path.strip_prefix(root).expect("it is below").to_owned());
         }
     }
 }
 
-fn kind(extension: Option<&OsStr>) -> &'static str {
+fn media_type(extension: Option<&OsStr>) -> &'static str {
     match extension.and_then(OsStr::to_str).unwrap_or_default() {
         "html" => "text/html; charset=utf-8",
         "js" => "text/javascript; charset=utf-8",

@@ -42,7 +42,7 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn either_there_is_a_page_or_a_reason() {
+    fn the_console_is_either_embedded_or_missing_with_a_reason() {
         match missing() {
             None => assert!(file("/index.html").is_some_and(|f| f.kind.starts_with("text/html"))),
             Some(why) => assert!(!why.is_empty() && FILES.is_empty()),
@@ -51,9 +51,9 @@ mod tests {
     }
 
     #[test]
-    fn it_can_be_left_out_but_not_where_it_is_required() {
+    fn the_console_can_be_omitted_unless_the_build_requires_it() {
         let out = Path::new(env!("OUT_DIR"));
-        let off = build::code("off", Path::new(env!("CARGO_MANIFEST_DIR")), out);
+        let off = build::embedding_code("off", Path::new(env!("CARGO_MANIFEST_DIR")), out);
         assert!(
             off.contains("&[\n]")
                 && off.contains("Some(\"it was built with SOJOURN_CONSOLE=off\")"),
@@ -61,9 +61,10 @@ mod tests {
         );
         // a folder without its sources: as without Node, there is a reason
         let nothing = out.join("nothing");
-        let without = build::code("", &nothing, &nothing);
+        let without = build::embedding_code("", &nothing, &nothing);
         assert!(without.contains("Some(\"the schemas: "), "{without}");
-        let required = std::panic::catch_unwind(|| build::code("require", &nothing, &nothing));
+        let required =
+            std::panic::catch_unwind(|| build::embedding_code("require", &nothing, &nothing));
         assert!(required.is_err());
     }
 }

@@ -321,7 +321,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn one_file_is_damaged_and_the_lock_is_not() -> Result<()> {
+    fn damage_changes_exactly_one_file_and_never_the_lock() -> Result<()> {
         let whole = [("node-id", 2), ("lock", 1), ("log/1.raftlog", 10_000), ("history/x/2", 100)];
         for draw in 0..200_u32 {
             let folder = tempfile::tempdir()?;

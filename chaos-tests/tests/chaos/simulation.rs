@@ -293,7 +293,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
     ignore = "tokio's select! is seeded with --cfg tokio_unstable only, see .cargo/config.toml"
 )]
 #[ignore = "slow"]
-fn the_same_seed_is_the_same_world() -> Result<()> {
+fn the_same_seed_produces_the_same_simulation() -> Result<()> {
     for plan in [Plan::of(11), Plan::of_shards(14)] {
         let seed = plan.seed;
         let plan = Plan { fault_phase: 5_000, ..plan };

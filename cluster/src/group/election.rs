@@ -165,22 +165,22 @@ impl GroupInner {
 /// Watches the leader, or the followers while this node leads. Never returns.
 pub(super) async fn run(group: &GroupInner) {
     let rank = group.settings.rank.min(LAST_RANK as usize) as u32;
-    let mut listens = LISTEN_FOR + 2 * rank;
-    let mut waited = 0_u32;
-    let mut lost = 0;
+    let mut listen_ticks = LISTEN_FOR + 2 * rank;
+    let mut ticks_waited = 0_u32;
+    let mut lost_elections = 0;
 
     loop {
         let next = Instant::now() + Duration::from_millis(HEARTBEAT_MS);
         tokio::time::sleep_until(together(next)).await;
 
-        listens = listens.saturating_sub(1);
+        listen_ticks = listen_ticks.saturating_sub(1);
         let is_alone = group.is_sole_voter();
-        if listens == 0 || is_alone {
+        if listen_ticks == 0 || is_alone {
             group.stop_listening();
         }
 
         if group.log.latest_vote().committed {
-            lost = 0;
+            lost_elections = 0;
         }
         if group.is_elected() {
             group.check_followers().await;
@@ -194,10 +194,10 @@ pub(super) async fn run(group: &GroupInner) {
         let is_urgent = is_alone || group.contact.lock().weaker_rival == Some(silence.vote);
         if !is_urgent || !*group.campaigns.lock() {
             group.check_leader(silence).await;
-            waited = if group.is_leader_gone() { waited.saturating_add(1) } else { 0 };
-            let is_lagging = waited > 0 && group.settings.assessment.lock().fitness().lagging;
-            let turn = (1 << lost) + if is_lagging { LAST_RANK + 1 } else { rank };
-            if waited < turn || !group.could_win(silence).await {
+            ticks_waited = if group.is_leader_gone() { ticks_waited.saturating_add(1) } else { 0 };
+            let is_lagging = ticks_waited > 0 && group.settings.assessment.lock().fitness().lagging;
+            let turn = (1 << lost_elections) + if is_lagging { LAST_RANK + 1 } else { rank };
+            if ticks_waited < turn || !group.could_win(silence).await {
                 continue;
             }
         }
@@ -206,8 +206,8 @@ pub(super) async fn run(group: &GroupInner) {
         if *group.campaigns.lock() && !group.log.is_saving_vote() {
             drop(group.raft.trigger().elect().await);
             drop(group.raft.with_raft_state(|_| ()).await);
-            waited = 0;
-            lost = DOUBLINGS.min(lost + 1);
+            ticks_waited = 0;
+            lost_elections = DOUBLINGS.min(lost_elections + 1);
         }
     }
 }

@@ -67,16 +67,16 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     // The `(term, node)` for which the current barrier entry was proposed.
     let mut leading: Option<(u64, NodeId)> = None;
     let mut epoch = 0;
-    let mut waiting: Option<BarrierFuture> = None;
+    let mut pending_barrier: Option<BarrierFuture> = None;
     let mut failed = inner.failed.clone();
-    let later = || together(Instant::now() + LOOK_EVERY);
-    let mut look = Box::pin(tokio::time::sleep_until(later()));
-    let mut unheard = false;
+    let next_check = || together(Instant::now() + LOOK_EVERY);
+    let mut majority_check = Box::pin(tokio::time::sleep_until(next_check()));
+    let mut has_lost_majority = false;
 
     loop {
         let leads = leadership(&metrics.borrow_and_update(), inner.settings.node);
-        unheard &= leads.is_ok();
-        match if unheard { Err(None) } else { leads } {
+        has_lost_majority &= leads.is_ok();
+        match if has_lost_majority { Err(None) } else { leads } {
             Ok(session) if leading != Some(session) => {
                 leading = Some(session);
                 *inner.led_since.lock() = Instant::now();
@@ -86,13 +86,13 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                     inner.role.send_replace(Role::Owner { term, node, epoch });
                 } else {
                     inner.role.send_replace(Role::Leading);
-                    waiting = Some(barrier(inner.raft.clone(), epoch, Duration::ZERO));
+                    pending_barrier = Some(barrier(inner.raft.clone(), epoch, Duration::ZERO));
                 }
             }
             Ok(_) => {}
             Err(leader) => {
                 leading = None;
-                waiting = None;
+                pending_barrier = None;
                 let role = Role::Follower { leader };
                 inner.role.send_if_modified(|old| {
                     let changed = *old != role;
@@ -102,13 +102,13 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
             }
         }
 
-        let again = tokio::select! {
+        let is_open = tokio::select! {
             biased;
             // An idle group would not otherwise notice that the log has failed.
             _ = failed.wait_for(Option::is_some) => false,
             changed = metrics.changed() => changed.is_ok(),
-            applied = next(&mut waiting) => {
-                waiting = match (applied, leading) {
+            applied = next(&mut pending_barrier) => {
+                pending_barrier = match (applied, leading) {
                     (Some(at), Some((term, node))) if at.leader_id.term == term && at.leader_id.node_id == node => {
                         inner.role.send_replace(Role::Owner { term, node, epoch });
                         None
@@ -119,13 +119,13 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                 };
                 true
             }
-            () = &mut look, if leads.is_ok() => {
-                look.as_mut().reset(later());
-                unheard = inner.has_lost_group();
+            () = &mut majority_check, if leads.is_ok() => {
+                majority_check.as_mut().reset(next_check());
+                has_lost_majority = inner.has_lost_group();
                 true
             }
         };
-        if !again {
+        if !is_open {
             break;
         }
     }

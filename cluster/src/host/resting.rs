@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_is_followed_by_one_checkpoint_and_one_rest_though_signals_trickle() {
+    fn after_a_burst_a_nearly_idle_group_checkpoints_once_and_frees_its_caches_once() {
         let mut activity = Activity::default();
         let mut written = 0;
         let mut done = Vec::new();

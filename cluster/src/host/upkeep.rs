@@ -36,15 +36,15 @@ pub(super) async fn make_checkpoints(
     mut requested: mpsc::UnboundedReceiver<CheckpointRequest>,
 ) {
     while let Some(request) = requested.recv().await {
-        let (id, tell) = match request {
+        let (id, reply) = match request {
             CheckpointRequest::Due(id) => (id, None),
-            CheckpointRequest::Now(id, tell) => (id, Some(tell)),
+            CheckpointRequest::Now(id, reply) => (id, Some(reply)),
         };
         let known =
             shared.upgrade().and_then(|shared| Some((shared.group(id)?, shared.keep_log_bytes())));
         let Some((group, keep)) = known else {
-            if let Some(tell) = tell {
-                drop(tell.send(Err(CheckpointError::Closed)));
+            if let Some(reply) = reply {
+                drop(reply.send(Err(CheckpointError::Closed)));
             }
             continue;
         };
@@ -52,8 +52,8 @@ pub(super) async fn make_checkpoints(
         group.asked().store(false, Ordering::Release);
         let result = group.checkpoint(keep).await;
         let failed = result.is_err();
-        if let Some(tell) = tell {
-            drop(tell.send(result));
+        if let Some(reply) = reply {
+            drop(reply.send(result));
         }
 
         if failed {

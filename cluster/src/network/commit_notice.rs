@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_one_notice_waits_and_only_after_a_fresh_confirmation() {
+    async fn only_one_commit_notice_is_deferred_and_only_after_a_recent_confirmation() {
         let notice = empty(1, 5, 5);
         let mut notices = confirmed();
         assert!(notices.may_defer(&notice));

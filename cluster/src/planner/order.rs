@@ -69,24 +69,25 @@ pub(super) fn moves(
     }
 
     let mut ordered = Vec::new();
-    for mut left in by_need.into_values() {
-        while !left.is_empty() {
+    for mut remaining in by_need.into_values() {
+        while !remaining.is_empty() {
             let load =
                 |of: &BTreeMap<NodeId, i64>, node: &NodeId| of.get(node).copied().unwrap_or(0);
             // Prefer moves from the most loaded nodes to the least loaded.
-            let worth = |(_, next): &(usize, &Move)| {
-                let more: i64 = next.add.iter().map(|node| load(&held, node)).sum();
-                let less: i64 = next.remove.iter().map(|node| load(&held, node)).sum();
+            let priority = |(_, next): &(usize, &Move)| {
+                let target_load: i64 = next.add.iter().map(|node| load(&held, node)).sum();
+                let source_load: i64 = next.remove.iter().map(|node| load(&held, node)).sum();
                 let owner = |node: Option<NodeId>| node.map_or(0, |node| load(&owned, &node));
                 let owners = owner(next.voters.first().copied()) - owner(before.owner(next.shard));
-                (more - less, owners, next.shard)
+                (target_load - source_load, owners, next.shard)
             };
-            let Some((place, _)) = left.iter().take(LOOK_AHEAD).enumerate().min_by_key(worth)
+            let Some((place, _)) =
+                remaining.iter().take(LOOK_AHEAD).enumerate().min_by_key(priority)
             else {
                 break;
             };
 
-            let next = left.remove(place);
+            let next = remaining.remove(place);
             for node in &next.add {
                 *held.entry(*node).or_default() += 1;
             }

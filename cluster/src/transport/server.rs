@@ -162,16 +162,16 @@ impl Server {
     ) {
         let Ok(node) = self.node() else { return };
         let mut ended = self.shared.ended.subscribe();
-        let (give, parts) = mpsc::channel(SNAPSHOT_PARTS);
-        let (say, mut replies) = mpsc::channel(SNAPSHOT_PARTS);
-        let taking = node.take_snapshot(from, SnapshotIn { parts, answers: say });
+        let (part_sender, parts) = mpsc::channel(SNAPSHOT_PARTS);
+        let (reply_sender, mut replies) = mpsc::channel(SNAPSHOT_PARTS);
+        let installing = node.take_snapshot(from, SnapshotIn { parts, answers: reply_sender });
         drop(node);
 
         let reading = async move {
             let mut next = Some(first);
             while let Some(message) = next {
                 if let Some(part) = message.part
-                    && give.send(part).await.is_err()
+                    && part_sender.send(part).await.is_err()
                 {
                     break;
                 }
@@ -182,7 +182,7 @@ impl Server {
         let mut hello = Some(self.shared.cfg.greeting(from));
         // Each future owns its channel end, so that nothing blocks on an unread channel after the
         // sender disconnects.
-        let saying = async move {
+        let replying = async move {
             while let Some(answer) = replies.recv().await {
                 let message = AnswerMessage { hello: hello.take(), answer: Some(answer) };
                 if answers.send(Ok(message)).await.is_err() {
@@ -197,7 +197,7 @@ impl Server {
             // be sent.
             () = async { reading.await; std::future::pending().await } => {}
             // Once the snapshot is installed or rejected, further parts are irrelevant.
-            ((), ()) = async { tokio::join!(taking, saying) } => {}
+            ((), ()) = async { tokio::join!(installing, replying) } => {}
         }
     }
 }

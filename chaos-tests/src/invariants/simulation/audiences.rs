@@ -453,7 +453,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_fault_is_found() {
+    fn detects_each_kind_of_audience_violation() {
         let good = [login(0), notice(5, 7)];
         assert_eq!(problems(&good, 1, 1), "");
         assert!(problems(&good, 1, 2).contains("but the counts"));

@@ -30,7 +30,7 @@ mod tests {
     use crate::invariants::simulation::testing::{finals, line, of_signal};
 
     #[test]
-    fn a_signal_that_was_decided_twice_is_found() {
+    fn detects_a_signal_that_was_decided_twice() {
         let lines = [
             of_signal(line(1, "a", None), 7),
             line(2, "b", Some("a")),

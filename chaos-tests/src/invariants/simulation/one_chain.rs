@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_in_the_numbers_is_found() {
+    fn detects_a_gap_in_event_numbers() {
         for (number, broken) in [(3, 0), (2, 1), (4, 1)] {
             let mut first = line(1, "a", None);
             first.events =

@@ -86,7 +86,8 @@ impl Machine {
 }
 
 #[tokio::test]
-async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() -> Result<()> {
+async fn an_exposed_cluster_warns_until_access_control_is_enabled_and_then_requires_tls()
+-> Result<()> {
     let Some(machine) = Machine::create().await? else {
         return Ok(());
     };
@@ -162,7 +163,7 @@ async fn an_exposed_cluster_warns_until_it_is_guarded_and_then_insists_on_tls() 
 }
 
 #[tokio::test]
-async fn dev_warns_beyond_loopback_unless_it_is_opened_on_purpose() -> Result<()> {
+async fn dev_warns_on_a_non_loopback_address_unless_access_is_explicitly_open() -> Result<()> {
     let Some(machine) = Machine::create().await? else {
         return Ok(());
     };

@@ -44,7 +44,8 @@ fn socket(server: &Server) -> Cli {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
+async fn a_cluster_from_an_earlier_release_stays_open_until_access_control_is_enabled() -> Result<()>
+{
     let mut server = Server::new(Setup::default())?;
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/0.1.0+7/data.tar.gz");
     tar::Archive::new(GzDecoder::new(std::fs::File::open(kept)?)).unpack(server.data())?;
@@ -87,7 +88,7 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
+async fn a_new_cluster_can_start_with_access_control_enabled() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("token");
     let offline = Cli::of("http://127.0.0.1:1");

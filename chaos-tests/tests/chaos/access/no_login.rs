@@ -25,7 +25,7 @@ async fn send_forwarded_request(server: &Server) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_saved_public_url_is_a_notice_until_access_control_is_enabled() -> Result<()> {
+async fn a_saved_public_url_raises_a_notice_until_access_control_is_enabled() -> Result<()> {
     const WARNING: &str = "anyone who can reach https://journeys.example.org has full access";
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();

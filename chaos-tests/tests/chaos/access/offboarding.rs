@@ -30,7 +30,7 @@ pub async fn trail(guarded: &Guarded, flags: &str) -> Result<String> {
 }
 
 #[tokio::test]
-async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_them() -> Result<()> {
+async fn a_removed_person_loses_all_access_but_stays_named_in_the_audit_trail() -> Result<()> {
     // With two nodes, some requests are forwarded and some tasks are on the other node.
     let guarded = Guarded::start_with(2, Setup::default()).await?;
     let root = guarded.root.as_str();

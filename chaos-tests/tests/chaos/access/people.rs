@@ -273,7 +273,7 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
 }
 
 #[tokio::test]
-async fn links_are_emailed_if_the_relay_takes_them() -> Result<()> {
+async fn account_links_are_emailed_if_the_relay_accepts_them() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = Setup::default()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
@@ -352,7 +352,7 @@ async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn without_a_majority_sessions_work_and_a_login_says_why_it_does_not() -> Result<()> {
+async fn without_a_majority_sessions_still_work_and_logins_fail_with_a_reason() -> Result<()> {
     let mut guarded = Guarded::start_with(3, Setup::default()).await?;
     join(&guarded, "default", "ada@example.com", "standard").await?;
     let login = || credentials("ada@example.com", PASSWORD);

@@ -154,7 +154,7 @@ async fn refusal(channel: &Channel, rpc: &Rpc, token: &str) -> Result<Option<(Co
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_row_holds() -> Result<()> {
+async fn every_rpc_enforces_its_access_rule() -> Result<()> {
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;
     guarded.workspace("other").await?;
@@ -302,7 +302,7 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_route_holds() -> Result<()> {
+async fn every_http_route_enforces_its_access_rule() -> Result<()> {
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;
     let server = guarded.server();

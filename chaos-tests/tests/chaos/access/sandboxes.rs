@@ -165,7 +165,7 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sandbox_stays_one_and_forgets_erased_customers() -> Result<()> {
+async fn a_sandbox_stays_a_sandbox_and_forgets_erased_customers() -> Result<()> {
     let endpoint = Hook::listen(b"").await?;
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let real = server.client()?;
@@ -219,7 +219,7 @@ async fn member(guarded: &Guarded, name: &str, profiles: &[(&str, &str)]) -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_is_a_draft_and_needs_permission_in_both_workspaces() -> Result<()> {
+async fn copying_between_workspaces_creates_a_draft_and_needs_permission_in_both() -> Result<()> {
     let guarded = Guarded::start().await?;
     let endpoint = Hook::listen(b"").await?;
     let create = ["workspace", "create", "rehearsal", "--sandbox"];

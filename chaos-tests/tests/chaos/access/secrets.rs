@@ -208,7 +208,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stored_secret_gives_no_access_to_the_servers_own() -> Result<()> {
+async fn a_stored_secret_gives_no_access_to_the_servers_own_secrets() -> Result<()> {
     let guarded = Guarded::start().await?;
     let admin = guarded.token("default", "admin").await?;
     let cli = guarded.cluster.commands().with_token(admin.clone());

@@ -98,7 +98,7 @@ fn summary(session: &LoginResponse) -> (u64, String, Vec<String>) {
 }
 
 #[tokio::test]
-async fn people_follow_their_provider_through_changes_of_address_and_groups() -> Result<()> {
+async fn accounts_follow_email_and_group_changes_at_the_identity_provider() -> Result<()> {
     let Some(provider) = Provider::start().await? else {
         return Ok(());
     };

@@ -142,7 +142,7 @@ async fn cloud_events_get_the_workspace_and_source_of_their_token() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_can_hand_out_or_take_away_more_than_they_have() -> Result<()> {
+async fn nobody_can_grant_or_revoke_permissions_beyond_their_own() -> Result<()> {
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;
     let root = guarded.root.as_str();

@@ -90,7 +90,7 @@ stages:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_endpoint_that_hangs_holds_up_no_timer_and_no_other_endpoint() -> Result<()> {
+async fn a_hanging_endpoint_delays_neither_timers_nor_other_endpoints() -> Result<()> {
     // This listener accepts connections but never responds.
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let url = format!("http://{}/", silent.local_addr()?);

@@ -29,7 +29,7 @@ operations:
 const CREATE: &str = r#"endpoint try api create -i record=portal/sessions -i fields={"a":1}"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Result<()> {
+async fn trying_an_endpoint_hides_secrets_and_obeys_all_sending_restrictions() -> Result<()> {
     let api = MockApi::start(|request| {
         if request.body.ends_with("0199") {
             (400, json!({ "code": 21610 }))

@@ -330,7 +330,8 @@ async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_ca_certificates_only_https_fails_and_says_so_until_there_are_some() -> Result<()> {
+async fn missing_ca_certificates_fail_only_https_endpoints_until_they_are_installed() -> Result<()>
+{
     let certificates = tempfile::NamedTempFile::new()?;
     let path = certificates.path().to_string_lossy().into_owned();
     let setup = Setup::default().env("SSL_CERT_FILE", &path).env("SSL_CERT_DIR", "");

@@ -18,7 +18,8 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_value_sends_the_email_in_the_same_visit_and_otherwise_only_by_hand() -> Result<()> {
+async fn a_late_value_retries_an_unrendered_email_automatically_only_in_the_same_visit()
+-> Result<()> {
     let mut shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, WELCOME).await?;
     shop.start("web.signup", "ann").await?;

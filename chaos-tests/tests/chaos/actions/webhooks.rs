@@ -54,7 +54,7 @@ fn endpoint(name: &str, url: &str) -> Endpoint {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
+async fn a_webhook_is_signed_and_retried_with_the_same_idempotency_key() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
     publish(&client, SCORE).await?;
     hook.answer_next(&[500, 502]);
@@ -108,7 +108,7 @@ stages:
 /// A failing webhook blocks only the later actions in its own list, not the next round of a
 /// `repeat` or the next visit.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> Result<()> {
+async fn a_failing_webhook_does_not_block_later_repeats_or_visits() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
     let slow = Endpoint {
         // The backoff is random and up to an hour, so a retry during the test is very unlikely.
@@ -160,7 +160,7 @@ async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_actions_of_a_list_go_one_after_the_other() -> Result<()> {
+async fn actions_in_one_list_run_sequentially() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
     let text = r#"
 journey: list

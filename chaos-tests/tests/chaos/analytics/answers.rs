@@ -199,7 +199,7 @@ cards:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_amount_counts_once_whatever_other_executions_do() -> Result<()> {
+async fn each_amount_is_summed_once_when_a_customer_has_several_executions() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let journey = "

@@ -85,7 +85,7 @@ fn activity() -> impl Strategy<Value = String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<()> {
+async fn server_and_file_reports_match_for_any_activity_names() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
     let dir = TempDir::new()?;

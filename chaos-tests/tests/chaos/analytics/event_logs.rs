@@ -53,7 +53,7 @@ fn orders() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_server_reports_as_the_file_does() -> Result<()> {
+async fn server_reports_match_reports_on_the_imported_file() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let dir = tempfile::tempdir()?;
     let write = |name: &str, text: &str| -> Result<String> {
@@ -184,7 +184,7 @@ async fn stay(client: &sojourn_client::Client, who: &str) -> Result<Sent> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() -> Result<()> {
+async fn reports_match_a_fresh_scan_after_late_repeated_and_erased_events() -> Result<()> {
     let mut chance = chance("late and repeated events")?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;

@@ -253,7 +253,7 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_simulation_draws_the_groups_of_its_workspace() -> Result<()> {
+async fn a_simulation_assigns_the_same_experiment_groups_as_its_workspace() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let journey = dir.path().join("trial.yaml");
     let input = dir.path().join("in.csv");

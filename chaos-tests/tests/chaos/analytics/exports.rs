@@ -288,7 +288,7 @@ async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_parts_of_a_list_of_paths_have_each_path_once() -> Result<()> {
+async fn a_path_list_exported_in_parts_contains_each_path_once() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, SHOP).await?;

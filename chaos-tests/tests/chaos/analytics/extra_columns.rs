@@ -90,7 +90,7 @@ async fn a_report_on_another_property_does_not_read_history_again() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_workspace_without_room_for_extra_columns_tries_them_once() -> Result<()> {
+async fn extra_columns_that_exceed_the_memory_limit_are_attempted_only_once() -> Result<()> {
     let limit = Setup::default().env("SOJOURN_REPORTS__MEMORY_BYTES", "65536");
     let (server, client) = start(limit).await?;
     let mut data = json!({ "total": 2, "device": "phone" });

@@ -56,7 +56,7 @@ async fn check_outputs(cli: &Cli) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_goal_differs_from_one_in_time_and_from_one_before_the_upgrade() -> Result<()> {
+async fn outputs_distinguish_late_on_time_and_pre_upgrade_goals() -> Result<()> {
     let mut server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     let cli = server.commands();

@@ -226,7 +226,7 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_path_and_execution_has_the_values_from_its_own_end() -> Result<()> {
+async fn each_path_and_execution_reports_variables_as_of_its_own_end() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     prepare(&client).await?;

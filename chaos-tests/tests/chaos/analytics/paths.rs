@@ -26,7 +26,7 @@ async fn report(client: &Client, name: &str, paths: Paths<'_>) -> Result<Value> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Result<()> {
+async fn paths_are_recorded_once_defined_and_survive_a_crash() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let who = customer("ann");
@@ -94,7 +94,7 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
+async fn a_path_draft_survives_a_crash_checks_its_revision_and_can_be_published() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let folder = tempfile::tempdir()?;
     let file = |name: &str, text: &str| -> Result<String> {

@@ -8,7 +8,7 @@ use sojourn_chaos_tests::binary::sojourn;
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn every_number_equals_sql_over_the_truth() -> Result<()> {
+async fn every_dashboard_value_matches_sql_over_the_source_data() -> Result<()> {
     check("shop/check.py").await
 }
 

@@ -65,7 +65,7 @@ fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
+async fn request_bursts_share_log_entries_and_nodes_purge_one_at_a_time() -> Result<()> {
     let setup =
         Setup::default().with_faults().env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
     let cluster = Cluster::start(3, setup).await?;

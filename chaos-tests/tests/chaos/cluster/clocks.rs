@@ -74,7 +74,7 @@ async fn until_reported(client: &Client, words: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
+async fn a_single_node_ignores_a_clock_jump_but_accepts_time_spent_asleep() -> Result<()> {
     let setup = Setup::default().with_faults();
     let mut server = Server::start(setup).await?;
     let client = server.client()?;
@@ -98,7 +98,7 @@ async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<()> {
+async fn only_a_majority_advances_cluster_time_and_a_repair_rewinds_it() -> Result<()> {
     let setup = Setup::default().with_faults();
     let mut cluster = Cluster::start(3, setup).await?;
     let client = cluster.client()?;
@@ -229,7 +229,8 @@ async fn only_bo_gets_mail(shop: &Shop) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn future_consent_overrides_no_later_opt_out_without_a_repair() -> Result<()> {
+async fn future_dated_consent_does_not_override_a_later_opt_out_even_without_a_repair() -> Result<()>
+{
     let setup = Setup::default().with_faults();
     let setup = Setup { shards: 1, ..setup };
     let mut shop = Shop::open(setup.clone()).await?;

@@ -83,7 +83,8 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<()> {
+async fn one_node_low_on_disk_gives_up_its_shards_and_two_cause_signals_to_be_refused() -> Result<()>
+{
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;

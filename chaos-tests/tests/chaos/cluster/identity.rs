@@ -57,7 +57,7 @@ async fn identically_configured_nodes_wait_for_init_and_form_one_cluster() -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts() -> Result<()> {
+async fn bootstrap_after_disk_loss_creates_no_second_cluster_in_any_start_order() -> Result<()> {
     let mut cluster = Cluster::start(2, small()).await?;
     let advice = format!("--join {}", cluster.node(1).addresses().peer);
     cluster.kill(0)?;
@@ -158,7 +158,7 @@ async fn nodes_reconnect_after_all_addresses_have_changed() -> Result<()> {
 /// Before it creates a cluster, a new node waits to hear from an existing one. That takes longer
 /// than the client's keepalive interval, and the request must survive it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn init_right_after_the_start_is_answered() -> Result<()> {
+async fn cluster_init_gets_a_response_immediately_after_startup() -> Result<()> {
     let all = [Addresses::fixed()?];
     let node = waiting(all[0], &all).await?;
     let begun = node.client()?.cluster_init().await?;

@@ -25,7 +25,7 @@ async fn three_nodes_match_the_oracle_and_deduplicate_a_second_import() -> Resul
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_node_killed_in_the_middle_changes_no_figure() -> Result<()> {
+async fn killing_a_node_during_an_import_does_not_change_the_results() -> Result<()> {
     let mut chance = chance("a node killed in the middle")?;
     let part = Part::synthetic(400)?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
@@ -40,7 +40,7 @@ async fn a_node_killed_in_the_middle_changes_no_figure() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_node_drained_in_the_middle_changes_no_figure() -> Result<()> {
+async fn draining_a_node_during_an_import_does_not_change_the_results() -> Result<()> {
     let mut chance = chance("a node drained in the middle")?;
     let part = Part::synthetic(400)?;
     let mut cluster = Cluster::start(3, Setup::default()).await?;
@@ -50,7 +50,7 @@ async fn a_node_drained_in_the_middle_changes_no_figure() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_fourth_node_joining_in_the_middle_changes_no_figure() -> Result<()> {
+async fn adding_a_node_during_an_import_does_not_change_the_results() -> Result<()> {
     let mut chance = chance("a fourth node joining in the middle")?;
     let part = Part::synthetic(400)?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;

@@ -98,7 +98,7 @@ pub async fn once(client: &Client, who: &Identifier, id: &str) -> Result<sojourn
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> {
+async fn a_partitioned_minority_serves_no_requests_and_converges_after_healing() -> Result<()> {
     let cluster = Cluster::with_links(3, Setup::default()).await?;
     // Isolate the node that owns the most shards.
     let alone = cluster.busiest().await?;

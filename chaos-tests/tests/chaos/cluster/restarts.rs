@@ -16,7 +16,7 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_rolling_restart_of_all_nodes_under_load_is_seen_by_no_client() -> Result<()> {
+async fn a_rolling_restart_under_load_causes_no_client_errors() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
@@ -42,7 +42,7 @@ async fn a_rolling_restart_of_all_nodes_under_load_is_seen_by_no_client() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner() -> Result<()> {
+async fn kills_and_freezes_under_load_cause_no_data_loss_or_second_owner() -> Result<()> {
     let mut chance = chance("kills and standstills")?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;

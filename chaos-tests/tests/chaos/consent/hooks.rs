@@ -194,7 +194,7 @@ async fn a_records_address_is_not_an_identifier(client: &Client) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Result<()> {
+async fn presets_suppress_vendor_opt_outs_with_and_without_linking() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let vendors = Vendors::connect(&server, "default").await?;
@@ -340,7 +340,7 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn twilios_refusal_of_an_unsubscribed_number_lists_it() -> Result<()> {
+async fn a_number_that_twilio_rejects_as_unsubscribed_is_suppressed() -> Result<()> {
     let api = MockApi::start(|request| {
         let code = if request.body.contains("15005550101") { 21610 } else { 21408 };
         (400, json!({ "code": code, "message": "Refused" }))

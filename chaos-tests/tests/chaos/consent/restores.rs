@@ -65,7 +65,8 @@ fn log_files(place: &str) -> Result<Vec<PathBuf>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Result<()> {
+async fn consent_changes_after_a_backup_survive_restores_and_a_rehearsal_lifts_no_opt_out()
+-> Result<()> {
     let mut shop = Shop::open(setup()).await?;
     let place = shop.server.scratch().join("backups").display().to_string();
     publish(&shop.client, OFFER).await?;
@@ -221,7 +222,7 @@ async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_other_nodes_log_what_a_lost_owner_could_not() -> Result<()> {
+async fn surviving_nodes_log_the_consent_changes_of_a_lost_owner() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup { shards: 1, ..Setup::default() }).await?;
     let folder = tempfile::tempdir()?;
     let client = cluster.client()?;

@@ -201,7 +201,7 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sign_up_journey_can_still_ask_after_a_pause_and_a_migration() -> Result<()> {
+async fn a_sign_up_journey_can_request_confirmation_after_a_pause_and_a_migration() -> Result<()> {
     let (shop, url) = &open().await?;
     let ann = "ann@example.org";
     run(shop, 0, "journey deactivate signup --mode pause").await?;

@@ -57,7 +57,8 @@ async fn an_opt_out_survives_spreadsheets_syncs_and_a_full_record() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_address() -> Result<()> {
+async fn the_unsubscribe_link_is_reusable_and_covers_every_customer_with_the_address() -> Result<()>
+{
     let mut shop = open().await?;
     ensure!(shop.offer("order1", "ann@example.org").await?);
     let header = shop.relay.got()[0].header("List-Unsubscribe");

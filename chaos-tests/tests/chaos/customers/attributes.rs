@@ -21,7 +21,8 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Result<()> {
+async fn an_attribute_change_moves_all_of_a_customers_executions_and_survives_a_crash() -> Result<()>
+{
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CARD).await?;

@@ -54,7 +54,7 @@ async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
+async fn the_daily_entry_limit_survives_a_kill_and_can_be_raised() -> Result<()> {
     let mut server = Server::new(Setup::default().many_checkpoints().with_faults())?;
     // The `per_day` count resets at midnight, so the test must not span it.
     server.faults()?.skip_to_noon()?;
@@ -81,7 +81,7 @@ async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_date_fires_once_across_kills() -> Result<()> {
+async fn a_date_entry_starts_its_journey_once_across_kills() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints().with_faults()).await?;
     let client = server.client()?;
     let start = now();

@@ -24,7 +24,7 @@ async fn search(client: &Client, words: &str) -> Result<Vec<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
+async fn pages_list_every_customer_once_and_search_terms_filter_them() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
     let client = cluster.client()?;
     let all = Vec::from_iter((10..50).map(|n| format!("c{n}")));
@@ -69,7 +69,7 @@ async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_customer_who_has_left_memory_is_found() -> Result<()> {
+async fn search_finds_an_evicted_customer() -> Result<()> {
     let setup = Setup::default().many_checkpoints();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = server.client()?;

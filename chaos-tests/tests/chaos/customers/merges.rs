@@ -119,7 +119,7 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> Result<()> {
+async fn merging_two_executions_in_one_stage_keeps_the_older_with_the_newer_facts() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CART).await?;

@@ -112,7 +112,7 @@ async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Result<()> {
+async fn signals_queued_during_a_hold_survive_a_kill_and_are_released_in_order() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
     let there = latest(&ann, "hand");

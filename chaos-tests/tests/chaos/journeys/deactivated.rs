@@ -54,7 +54,7 @@ fn fate(receipt: &Receipt) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
+async fn held_signals_and_timers_are_processed_in_order_on_reactivation() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
     let ann = customer("ann");
     let bob = customer("bob");
@@ -102,7 +102,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dropped_signals_are_gone_and_timers_wait() -> Result<()> {
+async fn deactivating_with_drop_discards_signals_but_keeps_timers() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
     client.deactivate("steps", Deactivation::Drop, "story").await?;
@@ -175,7 +175,7 @@ async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() -> Result<()> {
+async fn a_journey_without_active_executions_can_be_deleted_and_republished() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
     let names = async |client: &Client| -> Result<Vec<String>> {
@@ -232,7 +232,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Result<()> {
+async fn a_journey_stays_live_if_a_concurrent_entry_blocks_its_deletion() -> Result<()> {
     let (_server, client) = begun(&[]).await?;
     let mut refused = 0;
     for round in 0..60 {
@@ -318,7 +318,8 @@ async fn a_pause_keeps_entries_and_a_hold_counts_those_it_refuses() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_order_waits_for_its_own_run_over_a_kill() -> Result<()> {
+async fn a_signal_queued_during_a_pause_reaches_only_its_own_execution_despite_crashes()
+-> Result<()> {
     const CARTS: &str = "journey: carts
 reentry: { mode: concurrent }
 entry: [{ on: cart.opened }]

@@ -45,7 +45,7 @@ async fn fires_once_at(server: &Server, who: &Identifier, due: i64) -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
+async fn a_restarted_idle_timer_survives_a_kill_but_not_an_erasure() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
@@ -66,7 +66,7 @@ async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_merge_counts_only_the_logins_that_pass_where() -> Result<()> {
+async fn after_a_merge_the_idle_timer_counts_only_logins_that_match_its_filter() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();

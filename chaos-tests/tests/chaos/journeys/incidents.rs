@@ -21,7 +21,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_incident_of_an_ended_execution_is_cleared_for_good() -> Result<()> {
+async fn clearing_an_ended_executions_incident_survives_a_restart() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, LOST).await?;

@@ -134,7 +134,7 @@ async fn the_plan_predicts_the_migration_and_a_rollback_reverses_it() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_share_migrates_the_same_customers_every_time() -> Result<()> {
+async fn a_percentage_migration_selects_the_same_customers_every_time() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
@@ -193,7 +193,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn facts_are_filled_from_before_a_merge() -> Result<()> {
+async fn a_migration_backfills_facts_from_history_before_a_merge() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, FIRST).await?;

@@ -68,7 +68,7 @@ async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_condition_over_two_applications_says_which_part_holds() -> Result<()> {
+async fn why_shows_which_part_of_a_condition_over_two_applications_is_true() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let scoring = Endpoint {

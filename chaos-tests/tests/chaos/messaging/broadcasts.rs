@@ -114,7 +114,8 @@ async fn sent(client: &Client) -> Result<wire::BroadcastCounts> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() -> Result<()> {
+async fn a_broadcast_requires_a_recipient_limit_and_reaches_each_eligible_member_once() -> Result<()>
+{
     let tracked = setup()
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");

@@ -224,7 +224,7 @@ async fn visit(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
+async fn opens_and_clicks_move_only_the_sending_execution_and_ignore_scanners() -> Result<()> {
     let (server, relay, client) = start(true).await?;
     order(&client, "ann", "a").await?;
     order(&client, "ann", "b").await?;

@@ -57,7 +57,8 @@ async fn waiting_email_follows_the_saved_settings() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_password_needs_a_key_and_stays_with_its_relay() -> Result<()> {
+async fn a_relay_password_requires_an_encryption_key_and_is_not_reused_for_another_relay()
+-> Result<()> {
     let shop = without_relay().await?;
     let cli = shop.server.commands();
     let client = &shop.client;

@@ -47,7 +47,7 @@ stages:
 const HELLO: &str = "Subject: Hello {{ customer.name }}\n\nDear **{{ customer.name }}**, your code is [{{ vars.code }}](https://example.org/{{ vars.code }}).\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Result<()> {
+async fn an_email_matches_its_template_and_customer_text_is_escaped() -> Result<()> {
     let (server, relay, client) = with_relay().await?;
     relay.refuse("gone", "550 nobody of that name");
     let folder = tempfile::tempdir()?;
@@ -127,7 +127,8 @@ stages: [{ stage: informed, end: informed }]
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Result<()> {
+async fn a_relay_outage_blocks_no_other_action_and_mail_is_delivered_after_recovery() -> Result<()>
+{
     let (_server, relay, client) = with_relay().await?;
     let port = relay.port();
     drop(relay);
@@ -260,7 +261,7 @@ async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn caps_and_quiet_hours_hold_over_all_journeys_and_restarts() -> Result<()> {
+async fn caps_and_quiet_hours_apply_across_journeys_and_restarts() -> Result<()> {
     let (mut server, relay, client) = with_relay().await?;
     for n in 0..4 {
         let news = format!(

@@ -41,7 +41,7 @@ pub fn quiet_now(channels: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -> Result<()> {
+async fn queued_messages_are_withdrawn_after_an_exit_stop_opt_out_or_stage_change() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
     publish(&shop.client, CART).await?;
 
@@ -266,7 +266,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn mail_to_staff_is_not_mail_to_the_customer() -> Result<()> {
+async fn internal_email_bypasses_customer_consent_tracking_and_caps() -> Result<()> {
     let setup = Setup::default()
         .env("SOJOURN_EMAIL__TRACKING", "true")
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");

@@ -24,7 +24,7 @@ async fn reaches(client: &Client, who: &str, stage: &str) -> Result<Execution> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_problem_of_the_relay_is_shown_and_retried_instead_of_bouncing() -> Result<()> {
+async fn a_relay_error_is_reported_and_retried_instead_of_counting_as_a_bounce() -> Result<()> {
     let shop =
         Shop::open(Setup::default().env("SOJOURN_EMAIL__HELLO", "node1.example.org")).await?;
     publish(&shop.client, OFFER).await?;
@@ -72,7 +72,7 @@ async fn a_late_reply_is_never_taken_for_the_reply_to_another_message() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_address_that_the_relay_cannot_carry_fails_alone() -> Result<()> {
+async fn an_address_that_the_relay_does_not_support_fails_only_its_own_email() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "2")).await?;
     publish(&shop.client, OFFER).await?;
     for n in 0..12 {

@@ -42,7 +42,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn templates_have_logic_documents_and_languages() -> Result<()> {
+async fn templates_support_control_flow_html_documents_and_translations() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = Setup::default()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())

@@ -128,7 +128,7 @@ async fn crash(server: &mut Server) -> Result<Client> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Result<()> {
+async fn the_stalled_customers_alert_fires_once_and_resolves_at_half_the_threshold() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::start(with_relay(Setup::default(), &relay.url())).await?;
     let client = server.client()?;
@@ -239,7 +239,7 @@ async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
+async fn a_regular_signal_that_stops_arriving_fires_an_alert_without_a_rule() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     let cli = server.commands();
@@ -332,7 +332,7 @@ async fn a_notification_is_retried_after_a_crash_with_the_same_id() -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_notification_waits_for_a_pause_and_a_stop_waits_for_it() -> Result<()> {
+async fn a_pause_delays_notifications_and_shutdown_waits_for_one_in_flight() -> Result<()> {
     let mut shop = Shop::open(Setup::default()).await?;
     let cli = shop.server.commands();
     publish(&shop.client, TRIAL).await?;

@@ -93,7 +93,7 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn records_need_the_permission_to_change_their_definitions() -> Result<()> {
+async fn updating_the_drift_baseline_requires_permission_to_change_the_definition() -> Result<()> {
     let files = Files::new()?;
     let guarded = Guarded::start_with(2, files.setup()).await?;
     files.write("site/templates/a.md", "Subject: One\n\nHello\n")?;

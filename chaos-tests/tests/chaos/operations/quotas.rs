@@ -80,7 +80,7 @@ async fn until_stages(client: &Client, who: &str, expected: &[&str]) -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Result<()> {
+async fn moves_over_the_quota_survive_restarts_and_continue_in_order_the_next_day() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     let cli = server.commands();

@@ -18,7 +18,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Result<()> {
+async fn sigterm_loses_no_in_flight_signals_and_the_next_start_is_quick() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;

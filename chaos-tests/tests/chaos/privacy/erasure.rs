@@ -180,7 +180,7 @@ async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> Result<()> {
+async fn erasure_under_load_with_a_node_down_leaves_no_data_in_files_or_restores() -> Result<()> {
     let setup = Setup { shards: 2, ..Setup::default() };
     let mut cluster = Cluster::start(3, setup.many_checkpoints()).await?;
     let client = cluster.client()?;

@@ -108,7 +108,7 @@ pub async fn open(setup: Setup) -> Result<(Shop, MockApi)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()> {
+async fn erasure_by_address_finds_the_persons_records_and_spares_other_people() -> Result<()> {
     let (shop, _sms) = open(Setup::default().env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = &shop.client;
     let cli = shop.server.commands();

@@ -236,7 +236,7 @@ async fn plant(shop: &Shop, api: &MockApi) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_response_file_log_or_restore_keeps_the_marker() -> Result<()> {
+async fn erased_data_appears_in_no_response_file_log_or_restore() -> Result<()> {
     let setup = Setup { shards: 2, ..Setup::default() }
         .env("SOJOURN_LISTEN__PUBLIC_URL", ORIGIN)
         .env("SOJOURN_EMAIL__TRACKING", "true");

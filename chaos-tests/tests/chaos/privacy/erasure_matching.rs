@@ -33,7 +33,7 @@ async fn hook(shop: &Shop) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
+async fn an_erasure_script_written_for_0_2_0_spares_people_who_share_the_address() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     for keys in [
         "email=cli@example.org",

@@ -28,7 +28,7 @@ async fn hashes(server: &Server) -> Result<Vec<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> Result<()> {
+async fn a_customer_export_covers_all_their_identifiers_and_no_other_customer() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let crm = Hook::listen(b"").await?;
     let client = server.client()?;
@@ -187,7 +187,7 @@ async fn opt_outs_and_bounces_outlast_the_erasure_as_hashes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hook_forgets_its_deliveries() -> Result<()> {
+async fn an_erasure_removes_the_customer_from_a_hooks_recent_deliveries() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let cli = server.commands();
     publish(&server.client()?, JOURNEY).await?;

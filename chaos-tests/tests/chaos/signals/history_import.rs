@@ -96,7 +96,7 @@ async fn expect_mail(relay: &MailRelay, expected: &[&str]) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> {
+async fn imported_history_rebuilds_state_without_sending_past_emails() -> Result<()> {
     let (mut server, relay, client) = start().await?;
     send(&client, signal("web.signup", &customer("live"), "live")).await?;
     let live =

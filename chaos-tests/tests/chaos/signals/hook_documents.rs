@@ -220,7 +220,7 @@ stages:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn signed_times_expire_and_a_missing_secret_asks_for_a_retry() -> Result<()> {
+async fn signature_timestamps_expire_and_a_missing_secret_returns_503() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let document = r#"
 verify:

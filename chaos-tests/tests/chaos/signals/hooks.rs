@@ -104,7 +104,7 @@ fn hex_of(body: &[u8]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn events_come_in_three_forms_at_any_node_and_count_once() -> Result<()> {
+async fn cloud_events_in_all_three_modes_are_accepted_by_any_node_and_deduplicated() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, SHOP).await?;

@@ -10,7 +10,8 @@ use sojourn_client::Read;
 use sojourn_client::wire as v1;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()> {
+async fn invalid_references_page_tokens_and_commands_are_rejected_with_the_field_name() -> Result<()>
+{
     let (mut server, client, channel) = begun().await?;
     let mut executions = v1::executions_client::ExecutionsClient::new(channel);
     for n in 0..5 {

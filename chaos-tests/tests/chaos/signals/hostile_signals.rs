@@ -64,7 +64,7 @@ pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_wrong_field_is_named_and_nothing_has_changed() -> Result<()> {
+async fn an_invalid_signal_is_rejected_with_the_field_name_and_changes_nothing() -> Result<()> {
     let (mut server, client, channel) = begun().await?;
     let before = figures(&client, "steps").await?;
     let mut signals = SignalsClient::new(channel.clone());
@@ -266,7 +266,7 @@ async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
+async fn a_batch_enforces_its_size_limits_and_returns_a_result_per_signal() -> Result<()> {
     let (mut server, client, channel) = begun().await?;
     let mut signals = SignalsClient::new(channel);
     let many = |count: usize, data: usize| v1::SendBatchRequest {
@@ -310,7 +310,7 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
+async fn equivalent_spellings_of_an_identifier_resolve_to_one_customer() -> Result<()> {
     let (mut server, client, _) = begun().await?;
     // These cover composed and decomposed accents, surrounding whitespace, right-to-left text and
     // joined emoji.
@@ -352,7 +352,7 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
+async fn unusual_but_valid_data_is_stored_unchanged() -> Result<()> {
     let (mut server, client, _) = begun().await?;
     let good = customer("good");
     let odd = r#"{"x":"nul \u0000, bell \u0007, \ud83d\ude00","x2":9223372036854775807,"":{"a":[null]},"d":1,"d":2}"#;

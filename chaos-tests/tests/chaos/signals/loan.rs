@@ -95,7 +95,7 @@ async fn an_import_matches_the_oracle() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn rows_that_run_backwards_are_imported_by_time_as_they_are_simulated() -> Result<()> {
+async fn out_of_order_rows_are_imported_in_time_order_and_match_the_simulation() -> Result<()> {
     let log = synthetic::log(chance("imported by time")?.random(), 500);
     let part = Part::of(log.clone())?;
     let sorted = Expected::of(&log.by_time()?.rows)?;
@@ -125,7 +125,7 @@ async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<()> {
+async fn reimporting_a_file_yields_only_duplicates_and_changes_nothing() -> Result<()> {
     let part = Part::synthetic(600)?;
     let file = &part.file;
     let expected = &part.expected;

@@ -92,7 +92,7 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn every_node_shows_the_signals_of_all_even_after_one_is_lost() -> Result<()> {
+async fn every_node_lists_all_signal_types_even_after_a_node_is_lost() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.node(0).client()?;
     let kinds = Vec::from_iter((10..34).map(|n| format!("t.{n}")));

@@ -108,7 +108,7 @@ async fn all_promises(client: &Client, ledger: &Ledger, customers: &[Identifier]
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() -> Result<()> {
+async fn timelines_receipts_and_reports_survive_checkpoints_stops_and_kills() -> Result<()> {
     let mut chance = chance("checkpoints, stops and kills")?;
     let customers: Vec<_> = (0..40).map(|n| customer(&format!("c{n}"))).collect();
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;

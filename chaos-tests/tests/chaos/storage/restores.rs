@@ -17,7 +17,7 @@ async fn backup(server: &Server, place: &str) -> Result<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rehearsal_is_not_taken_for_production() -> Result<()> {
+async fn a_rehearsal_clusters_backup_is_not_mistaken_for_a_production_backup() -> Result<()> {
     let production = Server::start(Setup::default()).await?;
     let client = production.client()?;
     let cli = production.commands();
@@ -94,7 +94,7 @@ async fn key_of(server: &Server, shop: &Hook, name: &str, skip: usize) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_a_restore_only_the_same_action_has_the_same_key() -> Result<()> {
+async fn after_a_restore_an_idempotency_key_is_reused_only_for_the_same_action() -> Result<()> {
     let shop = Hook::listen(b"").await?;
     let mut lost = Server::start(Setup::default()).await?;
     let client = lost.client()?;

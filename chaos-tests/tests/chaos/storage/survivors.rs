@@ -111,7 +111,7 @@ async fn the_newest_intact_directory_wins_in_any_order() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restore_refuses_places_that_do_not_belong_together() -> Result<()> {
+async fn a_restore_rejects_sources_that_are_in_use_or_do_not_belong_together() -> Result<()> {
     let mut ours = Server::start(Setup::default()).await?;
     let mut theirs = Server::start(Setup::default()).await?;
     let backups = ours.scratch().join("backups").display().to_string();

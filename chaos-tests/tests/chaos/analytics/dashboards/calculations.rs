@@ -288,7 +288,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn saving_them_needs_feature_level_9() -> Result<()> {
+async fn saving_newer_dashboard_keys_requires_their_feature_level() -> Result<()> {
     let server = start_on_kept("0.2.0").await?;
     let client = server.client()?;
     client.put_dashboard(super::SALES, None, "test").await?;

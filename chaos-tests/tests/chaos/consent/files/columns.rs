@@ -173,7 +173,7 @@ fn ordinary_columns_are_not_consent() {
 }
 
 #[test]
-fn other_values_do_not_hide_refusals() {
+fn unrelated_values_in_a_column_do_not_hide_opt_outs() {
     let file = people("Status", "active|cancelled|bounced|complained");
     assert!(enrolment(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));
     assert!(signals(&file, &[]).is_err_and(|why| why.contains("\"cancelled\"")));

@@ -252,7 +252,8 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_period_needs_the_upgrade_and_is_never_shorter_than_a_cap() -> Result<()> {
+async fn history_retention_requires_the_upgrade_and_is_never_shorter_than_a_frequency_cap()
+-> Result<()> {
     let server = start_on_kept("0.3.0").await?;
     let cli = server.commands();
     let dry_run = words("customer history-retention set 30 --dry-run");

@@ -41,7 +41,7 @@ async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Result<()> {
+async fn an_evicted_customer_joins_a_time_based_audience_once_despite_a_crash() -> Result<()> {
     let setup = Setup::default().many_checkpoints().with_faults();
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = server.client()?;
@@ -71,7 +71,7 @@ async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
+async fn audience_edits_and_history_imports_start_no_executions() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();
@@ -190,7 +190,7 @@ async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<()> {
+async fn a_merge_triggers_no_audience_entry_before_its_linking_signal_is_applied() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();

@@ -73,7 +73,7 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_row_counts_once_after_the_window_a_merge_and_a_restore() -> Result<()> {
+async fn an_imported_row_counts_once_after_the_dedup_window_a_merge_and_a_restore() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let cli = server.commands();
     cli.ends(0, &words("identity put id device")).await?;

@@ -49,8 +49,8 @@ async fn until_in(client: &Client, who: &str, stage: &str, outcome: Option<&str>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn migrated_executions_hear_notices_and_no_version_runs_without_its_audiences() -> Result<()>
-{
+async fn migrated_executions_receive_audience_changes_and_versions_require_their_audiences()
+-> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let cli = server.commands();

@@ -177,7 +177,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<()> {
+async fn common_email_signals_and_streamed_consent_events_are_opt_in() -> Result<()> {
     let world = World::start().await?;
     let cli = &world.cli;
     world.shop.client.put_contact_policy("topics: [{ topic: letters }]", "ann").await?;
@@ -308,7 +308,7 @@ async fn a_bounce_spares_opened_emails_and_staff() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn records_outlast_a_change_of_policy_and_a_restore() -> Result<()> {
+async fn message_records_survive_a_policy_change_and_a_restore() -> Result<()> {
     let world = World::start().await?;
     let client = &world.shop.client;
     let cli = &world.cli;

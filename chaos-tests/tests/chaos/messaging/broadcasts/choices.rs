@@ -35,7 +35,7 @@ async fn read(shop: &Shop, broadcast: &str, member: usize, path: &str) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -> Result<()> {
+async fn a_broadcast_to_everyone_skips_customers_excluded_before_sending() -> Result<()> {
     let (shop, cli) = shop(setup(), 2).await?;
     let client = &shop.client;
     for n in 2..5 {

@@ -132,7 +132,7 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_reviews_know_a_cap_that_would_postpone_a_broadcast_for_too_long() -> Result<()> {
+async fn every_review_accounts_for_a_cap_that_would_postpone_a_broadcast_too_long() -> Result<()> {
     let (shop, cli) = shop(setup(), 2).await?;
     let client = &shop.client;
     publish(client, RECEIPT).await?;
@@ -274,7 +274,7 @@ async fn a_shared_address_gets_one_email_whichever_way_its_members_are_merged() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_who_move_to_an_address_before_their_turn_add_no_copy() -> Result<()> {
+async fn members_who_switch_to_a_shared_address_before_sending_cause_no_duplicate() -> Result<()> {
     let (shop, cli) = shop(setup(), 0).await?;
     run(&cli, 0, "identity put crm email").await?;
     for n in 11..17 {

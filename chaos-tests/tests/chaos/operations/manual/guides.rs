@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const PRELUDE: &str = r#"exec 2>&1; sojourn() { command sojourn --deadline 30s "$@"; }"#;
 
 #[tokio::test]
-async fn abandoned_carts_are_recovered() -> Result<()> {
+async fn the_abandoned_cart_guide_runs_as_documented() -> Result<()> {
     let reader = follow("abandoned-carts.md", &[]).await?;
     // The guide suggests this edit in its text.
     let script =
@@ -34,7 +34,7 @@ async fn abandoned_carts_are_recovered() -> Result<()> {
 }
 
 #[tokio::test]
-async fn inactive_customers_are_won_back() -> Result<()> {
+async fn the_win_back_guide_runs_as_documented() -> Result<()> {
     let reader = follow("win-back.md", &[]).await?;
     // The inbox alone would not show that Ben's email is skipped rather than late.
     let script = "sojourn execution timeline --journey win_back --customer email=ben@example.com";
@@ -43,19 +43,19 @@ async fn inactive_customers_are_won_back() -> Result<()> {
 }
 
 #[tokio::test]
-async fn onboarding_spans_three_applications() -> Result<()> {
+async fn the_onboarding_guide_runs_as_documented() -> Result<()> {
     follow("onboarding.md", &[]).await?;
     Ok(())
 }
 
 #[tokio::test]
-async fn the_drop_off_is_found() -> Result<()> {
+async fn the_drop_off_guide_runs_as_documented() -> Result<()> {
     follow("drop-off.md", &["checkout.csv"]).await?;
     Ok(())
 }
 
 #[test]
-fn only_an_ellipsis_and_spacing_may_differ() {
+fn output_matching_tolerates_only_ellipses_and_spacing() {
     assert!(matches("a  … (…)\n…\nz", "a b c (1)\nx\ny\nz\n"));
     assert!(matches("a\n…", "a\n"));
     assert!(!matches("a", "a\nb"));

@@ -52,7 +52,7 @@ fn a_replica_that_is_behind_one_peer_supports_only_that_peer() {
 }
 
 #[test]
-fn a_peer_that_is_down_is_waited_for_during_five_seconds() {
+fn recovery_waits_five_seconds_for_a_peer_that_is_down() {
     let mut inquiry = inquiry();
     for _ in 0..5 {
         assert!(!inquiry.vote_condition(3).is_met_by(entry(9)));
@@ -128,7 +128,7 @@ fn a_leader_is_not_followed_at_once_while_the_third_voter_may_have_replaced_it()
 }
 
 #[test]
-fn a_leader_with_a_majority_of_its_own_makes_a_silent_node_unnecessary() {
+fn recovery_skips_a_silent_node_if_the_leader_has_a_majority_without_this_replica() {
     let mut inquiry = Inquiry::new(1, &BTreeSet::from([2, 3, 4]));
     let vote = Vote::new_committed(5, 3);
     let supporter = || RollCallReply::Present(Presence { vote, ..follower(entry(10)) });

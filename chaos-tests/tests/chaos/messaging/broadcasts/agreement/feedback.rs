@@ -28,7 +28,7 @@ async fn a_bounce_goes_to_the_email_that_it_names_and_survives_a_crash() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_repeat_after_midnight_raises_no_second_signal() -> Result<()> {
+async fn a_bounce_repeated_just_after_midnight_raises_no_second_signal() -> Result<()> {
     let world = World::start().await?;
     let who = format!("email={}", address(0));
     set(&world.shop.client, &who, json!({ "plan": "pro" })).await?;
