@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ptr::without_provenance_mut as block;
 
 #[test]
-fn each_block_comes_back_once_and_only_for_a_size_that_it_fits() {
+fn a_cached_block_is_reused_once_and_only_for_a_size_that_fits() {
     assert!(!cache::keep(block(1), 8), "it is not open");
     cache::open();
     let mut dice = Dice::new(1);

@@ -276,7 +276,7 @@ mod tests {
     use sojourn_journey::data::signal::Identifier;
 
     #[test]
-    fn a_part_is_complete_without_waiting_for_the_others() {
+    fn one_part_of_the_index_completes_without_waiting_for_the_others() {
         let indexes = Indexes::default();
         let mut tables = indexes.tables.lock();
         let mut unread_after = |part: Part, hashes: &[u64], covered: Option<u64>| {

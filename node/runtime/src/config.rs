@@ -392,14 +392,16 @@ impl Config {
 
     /// Applies the settings of `dev` and `demo`, which create a cluster immediately.
     pub fn for_trying(&mut self) {
-        (self.cluster.bootstrap, self.is_trial) = (true, true);
+        self.cluster.bootstrap = true;
+        self.is_trial = true;
         self.email.inbox = true;
     }
 
     /// Accepts that anyone can reach the node, without TLS or credentials. This is the flag
     /// `--open`.
     pub fn open_to_all(&mut self) {
-        (self.listen.plain, self.listen.peer_plain) = (true, true);
+        self.listen.plain = true;
+        self.listen.peer_plain = true;
         self.access.open = true;
     }
 

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_has_no_token_or_one_that_belongs_to_it() {
+    fn a_page_token_is_optional_but_must_match_its_request() {
         let even = |text| read_if(text, |n: &u32| n.is_multiple_of(2)).map_err(|s| s.code());
         assert_eq!(even(""), Ok(None));
         assert_eq!(even("4"), Ok(Some(4)));

@@ -16,7 +16,7 @@ macro_rules! serve {
             $(fn $method<'a, 'b>(
                 &'a self,
                 request: tonic::Request<$request>,
-            ) -> $crate::tonic_traits::Answer<'b, $response>
+            ) -> $crate::tonic_traits::ResponseFuture<'b, $response>
             where
                 'a: 'b,
                 Self: 'b,
@@ -24,7 +24,7 @@ macro_rules! serve {
                 fn answer(
                     service: $service,
                     request: tonic::Request<$request>,
-                ) -> $crate::tonic_traits::Answer<'static, $response> {
+                ) -> $crate::tonic_traits::ResponseFuture<'static, $response> {
                     Box::pin(async move { <$service>::$method(&service, request).await })
                 }
                 answer(self.clone(), request)
@@ -34,4 +34,5 @@ macro_rules! serve {
 }
 
 /// What a method of tonic's traits returns.
-pub type Answer<'a, T> = futures::future::BoxFuture<'a, Result<tonic::Response<T>, tonic::Status>>;
+pub type ResponseFuture<'a, T> =
+    futures::future::BoxFuture<'a, Result<tonic::Response<T>, tonic::Status>>;

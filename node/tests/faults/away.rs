@@ -158,7 +158,7 @@ fn without(dir: &Path, folder: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn they_come_back_after_kill_and_without_checkpoints() {
+async fn evicted_customers_survive_a_kill_and_the_loss_of_checkpoints() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, SHORT).await;
@@ -220,7 +220,7 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
 /// A signal that concerns none of a known customer's executions returns `no_match`, but is still
 /// recorded.
 #[tokio::test(flavor = "multi_thread")]
-async fn who_is_known_and_not_concerned_gets_no_match() {
+async fn a_known_customers_signal_for_no_execution_is_recorded_as_no_match() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::serves(&folder.path().join("data"), NO_CHECKPOINTS).await;
     let journey = "journey: orders
@@ -261,7 +261,7 @@ stages:
 
 /// Unmatched signals are paged newest first within each shard, and survive kills and checkpoints.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_moved_nothing_is_listed() {
+async fn unmatched_signals_are_listed_in_order_across_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;

@@ -47,7 +47,7 @@ fn is_purged(dir: &Path) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
+async fn corrupt_checkpoints_are_set_aside_and_rebuilt_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
     let (acknowledged, before) = used_folder(&template).await;
@@ -93,7 +93,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
 /// A flipped bit may be in data that sled no longer uses. Either way, nothing is lost.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_turned_bit_is_noticed_or_was_not_needed() {
+async fn a_flipped_bit_in_a_checkpoint_loses_no_data() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
     let (acknowledged, before) = used_folder(&template).await;

@@ -203,7 +203,7 @@ async fn a_full_disk_stops_the_node_and_loses_nothing() {
 
 /// A start on a full disk reports the lack of space rather than corruption.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_start_on_a_full_disk_says_so() {
+async fn starting_on_a_full_disk_reports_the_lack_of_space() {
     let Some(disk) = Mounted::new("96m") else {
         return;
     };

@@ -30,7 +30,7 @@ async fn send(server: &Server, kind: &str, data: serde_json::Value) -> &'static 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_came_before_an_execution_is_known_after_a_kill() {
+async fn lookback_finds_a_signal_that_arrived_before_a_kill() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -59,7 +59,7 @@ async fn what_came_before_an_execution_is_known_after_a_kill() {
 
 /// The filter omits signals that moved another execution, and types that no journey uses.
 #[tokio::test(flavor = "multi_thread")]
-async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
+async fn the_no_effect_filter_omits_unused_types_and_signals_that_moved_another_execution() {
     let folder = tempfile::tempdir().unwrap();
     let server = Server::serves(&folder.path().join("data"), NO_CHECKPOINTS).await;
     for (name, on) in [("one", "till.paid"), ("two", "till.closed")] {

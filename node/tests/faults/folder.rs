@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
+async fn a_damaged_data_directory_is_rejected_with_its_path_and_advice() {
     type Damage = fn(&Path);
     let cases: [(Damage, i32, &[&str]); 9] = [
         (
@@ -62,7 +62,7 @@ async fn a_folder_that_cannot_be_used_is_named_with_what_to_do() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_is_one_nodes() {
+async fn a_data_directory_in_use_cannot_be_opened_by_another_process() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -76,7 +76,7 @@ async fn a_folder_is_one_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_is_no_folder() {
+async fn a_file_is_rejected_as_a_data_directory() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("data");
     std::fs::write(&file, "mine").unwrap();
@@ -91,7 +91,7 @@ async fn a_file_is_no_folder() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_of_something_else_is_left_alone() {
+async fn a_directory_with_unrelated_files_is_left_untouched() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("holiday.jpg"), "a picture").unwrap();
     open_to_everyone(folder.path());
@@ -103,7 +103,7 @@ async fn a_folder_of_something_else_is_left_alone() {
 
 /// An interrupted first start is redone.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_that_was_only_begun_is_begun_again() {
+async fn an_interrupted_first_start_is_redone() {
     let folder = tempfile::tempdir().unwrap();
     for name in ["lock", "cluster-id", "node-id.part"] {
         std::fs::write(folder.path().join(name), "").unwrap();

@@ -14,13 +14,13 @@ const DAMAGES: [(&str, Damage); 4] = [
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn every_kind_of_file_may_be_damaged_in_every_way() {
+async fn damage_to_each_kind_of_history_file_is_detected_or_harmless() {
     damage_files(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: every keyspace has the same kinds of file"]
-async fn every_file_may_be_damaged_in_every_way() {
+async fn damage_to_any_history_file_is_detected_or_harmless() {
     damage_files(true).await;
 }
 

@@ -24,7 +24,7 @@ fn written(dir: &Path) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
+async fn a_torn_last_record_is_truncated_and_reported_without_losing_acknowledged_signals() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -63,7 +63,7 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn damage_in_the_middle_is_refused_shown_and_cut_when_asked() {
+async fn damage_in_the_middle_of_the_log_prevents_startup_until_repair_truncates_it() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -114,7 +114,7 @@ async fn damage_in_the_middle_is_refused_shown_and_cut_when_asked() {
 /// The log may be damaged where a checkpoint covers it: then only what came after the checkpoint is
 /// lost.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
+async fn checkpointed_signals_survive_damage_to_the_log() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -166,7 +166,7 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_that_is_missing_is_not_begun_again() {
+async fn a_missing_log_is_not_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;
@@ -194,7 +194,7 @@ async fn a_log_that_is_missing_is_not_begun_again() {
 
 /// Two faults at once: the checkpoints are gone, and the log is cut before the end of history.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_cut_behind_history_is_never_continued_with_a_gap() {
+async fn a_log_truncated_before_the_end_of_history_is_never_continued_with_a_gap() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");
     let server = Server::serves(&dir, NO_CHECKPOINTS).await;

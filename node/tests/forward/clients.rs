@@ -35,7 +35,7 @@ fn noted(customer: &str, n: usize, kind: &str) -> v1::Signal {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_page_is_no_larger_than_clients_take() {
+async fn pages_fit_the_default_grpc_message_limit() {
     let members = cluster(2).await;
     let notes = (0..NOTES)
         .map(|n| format!("n{n}: {{ type: text, from: signal.data.note }}"))
@@ -100,7 +100,7 @@ async fn a_page_is_no_larger_than_clients_take() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn reflection_of_both_versions_lists_what_the_port_serves() {
+async fn both_reflection_versions_list_only_the_ports_services() {
     let members = cluster(1).await;
     let channel = members[0].channel.clone();
 

@@ -126,7 +126,7 @@ async fn executions_are_ordered_both_ways_over_all_shards() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_count_is_as_long_as_its_list() {
+async fn count_and_list_agree_for_every_filter() {
     let (members, base) = filled().await;
     let active = || vec![v1::Status::Active as i32];
     let range = |from, to| vec![v1::TimeRange { from, to }];
@@ -200,7 +200,7 @@ async fn a_count_is_as_long_as_its_list() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_report_says_how_those_inside_are() {
+async fn a_report_shows_each_stages_held_executions_and_waiting_times() {
     let (members, _) = filled().await;
     let hold = v1::CommandRequest {
         execution: Some(reference("c1")),
@@ -234,7 +234,7 @@ async fn a_report_says_how_those_inside_are() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn customers_are_found_by_how_they_are_called() {
+async fn customers_are_found_by_a_prefix_of_any_identifier() {
     let (members, _) = filled().await;
     let named = v1::Signal {
         identifiers: vec![

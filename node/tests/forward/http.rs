@@ -134,7 +134,7 @@ async fn answer(response: Response) -> (v1::ListJourneysResponse, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_own_pages_may_call_either_port() {
+async fn cross_origin_calls_are_rejected_on_both_ports() {
     let members = cluster(1).await;
     publish(&members[0], JOURNEY).await;
 

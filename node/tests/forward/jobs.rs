@@ -45,7 +45,7 @@ fn has(metrics: &[String], sample: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_that_panics_is_named_and_runs_again() {
+async fn a_job_that_panics_is_reported_and_restarted() {
     let first = start(None, |_| ()).await;
     let starts = Arc::new(AtomicU32::new(0));
     let job = Job::restartable("fragile", &starts, |starts| async move {
@@ -98,7 +98,7 @@ async fn an_essential_job_that_panics_stops_the_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_replica_that_cannot_be_opened_is_reported_until_it_is() {
+async fn a_replica_that_fails_to_open_is_reported_until_it_opens() {
     let member = start(None, |_| ()).await;
     // A replica that closes again soon after it was reopened stays closed for a while.
     let problem = until("the replica stays closed", async || {
@@ -120,7 +120,7 @@ async fn a_replica_that_cannot_be_opened_is_reported_until_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_rpc_has_a_row() {
+async fn every_rpc_is_in_the_dispatch_table() {
     let member = start(None, |registry| {
         let missing = registry.missing_rpcs();
         assert!(missing.is_empty(), "add rows for {missing:?}");

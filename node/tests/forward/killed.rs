@@ -60,7 +60,7 @@ async fn ready(http: SocketAddr) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again() {
+async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_safe_to_resend() {
     const CUSTOMERS: usize = 40;
     const EACH: usize = 12;
 

@@ -101,7 +101,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_owner_that_leaves_is_not_noticed_at_another_node() {
+async fn stopping_an_owner_fails_no_request_through_another_node() {
     let mut members = spread(3).await;
     publish(&members[0], JOURNEY).await;
     for n in 0..CUSTOMERS {

@@ -29,7 +29,7 @@ fn publishing(text: &str) -> v1::PublishRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_text_is_tried_without_being_published() {
+async fn a_journey_is_tested_without_being_published() {
     let members = cluster(1).await;
     let mut client = members[0].journeys();
     let request =
@@ -82,7 +82,7 @@ async fn a_text_is_tried_without_being_published() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_publish_is_planned_and_refused_when_another_was_faster() {
+async fn a_planned_publish_is_rejected_if_the_live_version_has_changed() {
     let members = cluster(2).await;
     let mut client = members[1].journeys();
     let plan = async |text: &str| {
@@ -172,7 +172,7 @@ async fn drafted(client: &mut JourneysClient<tonic::transport::Channel>) -> Opti
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_overwrites_what_another_has_saved() {
+async fn a_draft_is_not_saved_or_deleted_with_a_stale_revision() {
     let members = cluster(2).await;
     let mut client = members[1].journeys();
     let put = async |request| {
@@ -245,7 +245,7 @@ async fn a_draft_outlives_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn recorded_signals_are_run_through_both_texts() {
+async fn replay_compares_the_live_and_new_definitions_on_recorded_signals() {
     // the second node has no replica: every shard's part comes from the first
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
@@ -318,7 +318,7 @@ async fn run(words: &[&str], server: &str) -> (Exit, String, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_commands_do_the_same() {
+async fn the_cli_drafts_plans_publishes_and_replays_a_journey() {
     let members = cluster(1).await;
     let server = format!("http://{}", members[0].node.grpc);
     let folder = tempfile::tempdir().unwrap();

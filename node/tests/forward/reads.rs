@@ -25,7 +25,7 @@ async fn filled() -> Vec<Member> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_read_answers_through_another_node_as_at_the_owner() {
+async fn forwarded_reads_return_the_same_as_reads_at_the_owner() {
     let members = filled().await;
     let [first, second] = &members[..] else {
         panic!("two members");
@@ -81,7 +81,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_begin_at_one_node_and_end_at_another() {
+async fn a_page_token_from_one_node_works_on_another() {
     let members = filled().await;
     for first in 0..2 {
         let mut ids = Vec::new();
@@ -163,7 +163,7 @@ async fn reports_are_equal_at_every_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn every_replica_explains_what_was_published_after_it_was_opened() {
+async fn every_replica_can_explain_executions_of_a_newly_published_journey() {
     let members = spread(3).await;
     publish(&members[0], JOURNEY).await;
     send(&members[0], signal("c1", "a", "t.start")).await;
@@ -199,7 +199,7 @@ async fn a_command_through_another_node_is_done_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_watch_through_another_node_sees_what_happens() {
+async fn a_watch_through_another_node_receives_events() {
     let members = filled().await;
     let request = v1::WatchRequest { customer: Some(key("c1")), ..Default::default() };
     let mut watch = members[1].executions().watch(request).await.unwrap().into_inner();

@@ -10,7 +10,7 @@ use tonic::Code;
 use tonic_types::StatusExt;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
+async fn a_stopping_node_ends_a_busy_signal_stream_cleanly() {
     let mut members = cluster(1).await;
     let member = members.remove(0);
     publish(&member, JOURNEY).await;
@@ -121,7 +121,7 @@ fn receipt(result: &v1::ItemResult) -> &v1::Receipt {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_order_of_one_customer_is_kept_through_a_node_that_does_not_own_them() {
+async fn a_customers_signals_keep_their_order_when_forwarded() {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
     send(&members[1], signal("ann", "start", "t.start")).await;
@@ -143,7 +143,7 @@ async fn the_order_of_one_customer_is_kept_through_a_node_that_does_not_own_them
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_batch_through_another_node_answers_each_item_and_bad_ones_do_not_hop() {
+async fn a_batch_gets_a_result_per_signal_and_invalid_ones_are_not_forwarded() {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
     let mut signals: Vec<v1::Signal> =
@@ -163,7 +163,7 @@ async fn a_batch_through_another_node_answers_each_item_and_bad_ones_do_not_hop(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forwarded_call_is_not_forwarded_again_and_only_nodes_may_say_that_it_was() {
+async fn the_forwarded_header_prevents_a_second_hop_and_is_trusted_only_from_nodes() {
     let members = cluster(2).await;
     publish(&members[0], JOURNEY).await;
     let forwarded = |id: &str, kind: &str| {

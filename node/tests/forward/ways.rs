@@ -29,7 +29,7 @@ fn way(place: usize, count: u64) -> (String, bool, u64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_took_which_way_to_the_same_stage() {
+async fn a_report_counts_each_transition_to_the_same_stage_separately() {
     let members = cluster(2).await;
     publish(&members[0], LINE).await;
     let end = async |customer: &str, by: &str| {

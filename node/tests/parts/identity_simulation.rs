@@ -201,7 +201,7 @@ impl World {
 }
 
 #[test]
-fn one_cluster_stays_whose_nodes_find_one_another_and_admit_no_copy() {
+fn after_faults_nodes_reconnect_as_one_cluster_and_reject_copied_data_directories() {
     let seeds = std::env::var("SOJOURN_SEEDS")
         .unwrap_or_else(|_| "1..13".into())
         .split_once("..")

@@ -109,7 +109,8 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
                         own.skips_search = true;
                         all.push((index, own));
                     }
-                    (opt_out.address, opt_out.channel) = (Some(latest.address.clone()), None);
+                    opt_out.address = Some(latest.address.clone());
+                    opt_out.channel = None;
                 }
             }
 

@@ -294,7 +294,8 @@ impl Intake {
             // Each delivery of an event without a time gets its own time of arrival.
             let is_undated = event.signal.as_ref().and_then(|s| s.time) == Some(event.at);
             if is_undated && result.outcome == Outcome::Conflict {
-                (result.outcome, result.message) = (Outcome::Duplicate, "duplicate".to_owned());
+                result.outcome = Outcome::Duplicate;
+                result.message = "duplicate".to_owned();
             }
             result
         });

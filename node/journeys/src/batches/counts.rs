@@ -44,7 +44,8 @@ pub(super) fn add(all: &mut Vec<AudienceExclusion>, code: &str, reason: &str, co
 fn key(wanted: &CountMembers) -> Vec<u8> {
     let mut wanted = wanted.clone();
     if let Some(broadcast) = &mut wanted.broadcast {
-        (broadcast.created_at, broadcast.starts_at) = (0, 0);
+        broadcast.created_at = 0;
+        broadcast.starts_at = 0;
     }
     wanted.encode_to_vec()
 }

@@ -66,7 +66,8 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
             .iter()
             .filter(|list| (list.batch, list.attempt) == (batch.number, batch.attempt));
         let (counts, reasons) = summarise(own.flat_map(|list| &list.reasons));
-        (shown.counts, shown.reasons) = (Some(counts), reasons);
+        shown.counts = Some(counts);
+        shown.reasons = reasons;
         shown.missing_shards.clone_from(&progress.missing_shards);
     }
     shown

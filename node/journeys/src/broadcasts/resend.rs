@@ -20,7 +20,8 @@ pub(super) fn complete(
         let mut original =
             find(state, space, &content.resend_of)?.content.clone().unwrap_or_default();
         if content.audience.is_empty() && !content.everyone {
-            (content.audience, content.everyone) = (original.audience, original.everyone);
+            content.audience = original.audience;
+            content.everyone = original.everyone;
         } else {
             // Choosing an audience is the only way to resend after one of the original's has been
             // deleted.

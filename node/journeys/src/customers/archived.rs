@@ -40,7 +40,8 @@ pub(super) fn read_times(known: &Known, runs: &mut [v1::CustomerRun]) -> Result<
         if let Ok(id) = run.execution.parse()
             && let Some(stored) = read::by_id(&*known.shard, &known.customer, id)?
         {
-            (run.started_at, run.ended_at) = (stored.started.at.0, Some(stored.visit.began.at.0));
+            run.started_at = stored.started.at.0;
+            run.ended_at = Some(stored.visit.began.at.0);
         }
     }
     Ok(())

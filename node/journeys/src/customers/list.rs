@@ -240,7 +240,8 @@ impl Search {
                 if value.contains(word.as_str())
                     || named.is_some_and(|(key, text)| value.contains(text) && key == fold(name))
                 {
-                    (*found, any) = (true, true);
+                    *found = true;
+                    any = true;
                 }
             }
             any

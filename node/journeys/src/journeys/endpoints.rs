@@ -192,8 +192,10 @@ pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
     }
     known.last_done_at = last_done_at;
     let [running, waiting, done, failed] = sums.map(|(a, b)| a.saturating_add(b));
-    (known.running, known.waiting) = (running, waiting);
-    (known.done, known.failed) = (done, failed);
+    known.running = running;
+    known.waiting = waiting;
+    known.done = done;
+    known.failed = failed;
 }
 
 /// The change that disables an endpoint after 410 Gone; `None` if the endpoint has changed since.

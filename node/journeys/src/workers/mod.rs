@@ -36,7 +36,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
-use v1::call_result::What as Came;
+use v1::call_result::What as WorkerOutcome;
 
 /// The default lease.
 const LEASE_MS: u32 = 60_000;
@@ -337,7 +337,7 @@ impl WorkersService {
     ) -> Result<v1::SettleCallResponse, Status> {
         let given = request.result.clone().unwrap_or_default();
         let id = CallId::read(&given.id)?;
-        if let Some(Came::Done(json)) = &given.what {
+        if let Some(WorkerOutcome::Done(json)) = &given.what {
             result(json, "result.done")?;
         }
         let attempt = |call: CallContext, hash| async move {
@@ -369,7 +369,7 @@ impl WorkersService {
         // customer's record.
         let space = workspace(&request.workspace)?;
         let found = find_call(&shard, space, hash, &id).await?;
-        if let Some(Came::ExtendMs(ms)) = given.what {
+        if let Some(WorkerOutcome::ExtendMs(ms)) = given.what {
             let until = clock::wall().plus(Span(i64::from(ms.min(LEASE_MS_MOST)) * 1_000));
             let work = &shard.work;
             // A call that was taken before a handover or a merge has no lease here, but is not
@@ -392,12 +392,14 @@ impl WorkersService {
             worker => worker,
         };
         let outcome = match given.what {
-            Some(Came::Done(json)) => AttemptResult::Completed {
+            Some(WorkerOutcome::Done(json)) => AttemptResult::Completed {
                 detail: worker.to_owned(),
                 result: result(&json, "result.done")?,
             },
-            Some(Came::Failed(failure)) => self.fail_attempt(&shard, &item, worker, &failure),
-            Some(Came::ExtendMs(_)) | None => {
+            Some(WorkerOutcome::Failed(failure)) => {
+                self.fail_attempt(&shard, &item, worker, &failure)
+            }
+            Some(WorkerOutcome::ExtendMs(_)) | None => {
                 return Err(errors::invalid_field("result", "the message is empty"));
             }
         };
@@ -417,7 +419,7 @@ impl WorkersService {
     /// Releases a failed attempt's place at the gate, and decides whether it is retried.
     fn fail_attempt(
         &self,
-        shard: &Arc<Shard>,
+        shard: &Shard,
         item: &WorkItem,
         worker: &str,
         failure: &v1::CallFailure,

@@ -1,6 +1,6 @@
 //! Serves a worker's stream: delivers calls up to its capacity and takes its results.
 
-use super::{Came, LOOK_AGAIN, MOST, WorkersService, checked};
+use super::{LOOK_AGAIN, MOST, WorkerOutcome, WorkersService, checked};
 use sojourn_engine::access::Permission;
 use sojourn_node_runtime::access::Admission;
 use sojourn_node_runtime::access::rule::Rule;
@@ -129,7 +129,7 @@ impl WorkersService {
                 return self.give_back(&opened.renewed(Instant::now()), &subscribe, held).await;
             };
 
-            if !matches!(given.what, Some(Came::ExtendMs(_))) {
+            if !matches!(given.what, Some(WorkerOutcome::ExtendMs(_))) {
                 held.remove(&given.id);
             }
             let id = given.id.clone();
@@ -156,7 +156,7 @@ impl WorkersService {
         for id in has {
             let request = v1::SettleCallRequest {
                 workspace: subscribe.workspace.clone(),
-                result: Some(v1::CallResult { id, what: Some(Came::ExtendMs(0)) }),
+                result: Some(v1::CallResult { id, what: Some(WorkerOutcome::ExtendMs(0)) }),
                 worker: subscribe.worker.clone(),
             };
             // If this fails, the lease expires anyway.

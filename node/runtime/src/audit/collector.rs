@@ -103,7 +103,8 @@ impl Collector {
         row.outcome = "unauthenticated".to_owned();
         row.detail = cause.replace('_', " ");
         if principal != 0 {
-            (row.object_type, row.object) = ("user".to_owned(), principal.to_string());
+            row.object_type = "user".to_owned();
+            row.object = principal.to_string();
         }
         self.waiting.lock().add_refusal(&row, address);
     }
@@ -176,7 +177,8 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
             if let Some(mut row) = waiting.rows.remove(key)
                 && row.count > appended.count
             {
-                (row.at, row.count) = (clock::wall().0, row.count - appended.count);
+                row.at = clock::wall().0;
+                row.count = row.count - appended.count;
                 waiting.rows.insert(key.clone(), row);
             }
         }

@@ -13,7 +13,7 @@ fn a_flag_wins_over_the_file_and_the_file_over_the_default() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn an_invalid_configuration_is_rejected_with_the_setting_at_fault() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("sojourn.toml");
     for (text, named) in [

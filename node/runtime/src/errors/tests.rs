@@ -17,7 +17,7 @@ fn trailer_bytes(status: &Status) -> usize {
 }
 
 #[test]
-fn what_the_owner_answered_passes_the_api_unchanged() {
+fn an_owners_error_keeps_its_code_message_and_details_when_forwarded() {
     let replies = [
         Reply::Overloaded { cause: "overloaded_history", retry_after: Duration::from_millis(200) },
         Reply::Refused("it is held".into()),
@@ -43,7 +43,7 @@ fn what_the_owner_answered_passes_the_api_unchanged() {
 }
 
 #[test]
-fn a_long_text_is_cut_so_that_every_client_takes_the_error() {
+fn a_long_error_message_is_truncated_to_fit_client_limits() {
     for text in ["a long reason ".repeat(900), "é".repeat(9_000)] {
         let refused = status_of(Reply::Refused(text.clone()));
         assert!(trailer_bytes(&refused) < TRAILERS);
@@ -54,7 +54,7 @@ fn a_long_text_is_cut_so_that_every_client_takes_the_error() {
 }
 
 #[test]
-fn however_much_is_wrong_the_answer_fits_into_the_trailers() {
+fn an_error_with_many_invalid_fields_fits_in_the_trailers() {
     let violations: Vec<_> = (0..500)
         .map(|n| Violation {
             field: format!("text:{n}:1: stages[{n}]"),

@@ -64,7 +64,7 @@ mod tests {
     use sojourn_proto::stored::{Access, Principal};
 
     #[test]
-    fn a_token_is_reported_until_its_application_has_switched() {
+    fn an_expiring_token_is_reported_until_its_replacement_takes_over() {
         let token = |created: i64, used: Option<i64>| Credential {
             id: created.to_string(),
             created_at: created * DAY,

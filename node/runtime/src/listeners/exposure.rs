@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_is_an_entrance_whether_it_is_saved_or_configured() {
+    fn a_saved_or_configured_url_counts_as_exposure() {
         let expected = Some(Entrance::Address(URL.to_owned()));
         let public = exposure(|config| config.listen.public_url = Some(URL.to_owned()));
         let console = exposure(|config| config.listen.console_url = Some(URL.to_owned()));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_for_loopback_or_for_the_public_port_is_not_an_entrance() {
+    fn a_url_for_loopback_or_the_public_port_does_not_count_as_exposure() {
         for url in ["", "http://localhost:7411", "http://127.0.0.1", "http://[::1]:7411"] {
             assert_eq!(exposure(|_| ()).entrance(Some(url)), None, "{url}");
         }
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn access_open_silences_every_entrance() {
+    fn the_access_open_setting_silences_every_exposure_warning() {
         let exposure = exposure(|config| {
             config.access.open = true;
             config.listen.console_url = Some(URL.to_owned());

@@ -33,7 +33,7 @@ pub struct PeerApi {
     pub membership: Arc<ClusterContext>,
 }
 
-type Answered<T> = Result<Response<T>, Status>;
+type RpcResult<T> = Result<Response<T>, Status>;
 
 impl PeerApi {
     /// This node's replica of a shard.
@@ -70,7 +70,7 @@ pub(super) fn wait(ms: u32) -> Instant {
 }
 
 impl PeerApi {
-    async fn join(&self, request: Request<wire::JoinRequest>) -> Answered<wire::JoinResponse> {
+    async fn join(&self, request: Request<wire::JoinRequest>) -> RpcResult<wire::JoinResponse> {
         let membership = self.membership.clone();
         let mut request = request.into_inner();
         if !membership.owns_catalog() {
@@ -143,7 +143,7 @@ impl PeerApi {
     async fn announce(
         &self,
         request: Request<wire::AnnounceRequest>,
-    ) -> Answered<wire::AnnounceResponse> {
+    ) -> RpcResult<wire::AnnounceResponse> {
         let membership = self.membership.clone();
         let mut request = request.into_inner();
         if request.cluster != membership.cluster {
@@ -170,7 +170,7 @@ impl PeerApi {
     async fn status(
         &self,
         request: Request<wire::StatusRequest>,
-    ) -> Answered<wire::StatusResponse> {
+    ) -> RpcResult<wire::StatusResponse> {
         let membership = self.membership.clone();
         let request = request.into_inner();
         if request.cluster != membership.cluster {
@@ -195,7 +195,7 @@ impl PeerApi {
     async fn read_clock(
         &self,
         request: Request<wire::ReadClockRequest>,
-    ) -> Answered<wire::ReadClockResponse> {
+    ) -> RpcResult<wire::ReadClockResponse> {
         if request.get_ref().cluster != self.membership.cluster {
             return Err(Status::invalid_argument("this node belongs to another cluster"));
         }
@@ -205,7 +205,7 @@ impl PeerApi {
     async fn await_catalog(
         &self,
         request: Request<wire::AwaitCatalogRequest>,
-    ) -> Answered<wire::AwaitCatalogResponse> {
+    ) -> RpcResult<wire::AwaitCatalogResponse> {
         let membership = self.membership.clone();
         let request = request.into_inner();
         let until = wait(request.within_ms);
@@ -224,7 +224,7 @@ impl PeerApi {
         Ok(Response::new(wire::AwaitCatalogResponse { shards }))
     }
 
-    async fn step(&self, request: Request<wire::StepRequest>) -> Answered<wire::StepResponse> {
+    async fn step(&self, request: Request<wire::StepRequest>) -> RpcResult<wire::StepResponse> {
         let membership = self.membership.clone();
         let answer = own_groups::take_step(&membership, request.into_inner()).await;
         Ok(Response::new(answer))
@@ -233,7 +233,7 @@ impl PeerApi {
     async fn prepare_stop(
         &self,
         request: Request<wire::PrepareStopRequest>,
-    ) -> Answered<wire::PrepareStopResponse> {
+    ) -> RpcResult<wire::PrepareStopResponse> {
         super::handover::prepare_for_stop(self.membership.clone(), request.into_inner().node).await;
         Ok(Response::new(wire::PrepareStopResponse {}))
     }
@@ -241,7 +241,7 @@ impl PeerApi {
     async fn members(
         &self,
         request: Request<wire::MembersRequest>,
-    ) -> Answered<wire::MembersResponse> {
+    ) -> RpcResult<wire::MembersResponse> {
         let (_, shard) = self.group(request.into_inner().shard)?;
         let until = Instant::now() + MEMBERS_WITHIN;
         // A deposed owner's view of the membership may be stale.
@@ -266,7 +266,7 @@ impl PeerApi {
     async fn counters(
         &self,
         request: Request<wire::CountersRequest>,
-    ) -> Answered<wire::CountersResponse> {
+    ) -> RpcResult<wire::CountersResponse> {
         let request = request.into_inner();
         let (_, shard) = self.group(request.shard)?;
         let until = Instant::now() + crate::limits::DEADLINE;
@@ -292,7 +292,7 @@ impl PeerApi {
     async fn hash_at(
         &self,
         request: Request<wire::HashAtRequest>,
-    ) -> Answered<wire::HashAtResponse> {
+    ) -> RpcResult<wire::HashAtResponse> {
         let request = request.into_inner();
         let until = wait(request.within_ms);
         let membership = self.membership.clone();
@@ -303,7 +303,7 @@ impl PeerApi {
     async fn mark_folder(
         &self,
         request: Request<wire::MarkFolderRequest>,
-    ) -> Answered<wire::MarkFolderResponse> {
+    ) -> RpcResult<wire::MarkFolderResponse> {
         let membership = &self.membership;
         let request = request.into_inner();
         if request.cluster != membership.cluster || request.node != membership.me {
@@ -319,7 +319,7 @@ impl PeerApi {
     async fn reserve_entry(
         &self,
         request: Request<wire::ReserveEntryRequest>,
-    ) -> Answered<wire::ReserveEntryResponse> {
+    ) -> RpcResult<wire::ReserveEntryResponse> {
         let reservation = stored::EntryReservation::decode(request.into_inner().reservation)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         let until = Instant::now() + crate::limits::DEADLINE;
@@ -334,7 +334,7 @@ impl PeerApi {
     async fn reserve_entries(
         &self,
         request: Request<wire::ReserveEntriesRequest>,
-    ) -> Answered<wire::ReserveEntriesResponse> {
+    ) -> RpcResult<wire::ReserveEntriesResponse> {
         let catalog = &self.membership.catalog;
         let now = Instant::now();
         let mut waiting = Vec::new();
@@ -356,7 +356,7 @@ impl PeerApi {
     async fn exchange_usage(
         &self,
         request: Request<stored::UsageReport>,
-    ) -> Answered<stored::UsageReport> {
+    ) -> RpcResult<stored::UsageReport> {
         crate::workspaces::exchange::store(&self.membership, request.into_inner())
             .await
             .map(Response::new)
@@ -366,7 +366,7 @@ impl PeerApi {
     async fn seen_signals(
         &self,
         request: Request<wire::SeenSignalsRequest>,
-    ) -> Answered<stored::SeenSignals> {
+    ) -> RpcResult<stored::SeenSignals> {
         let signal_types = &self.membership.shards.signal_types;
         Ok(Response::new(signal_types.changes(request.get_ref().since)))
     }
@@ -374,7 +374,7 @@ impl PeerApi {
     async fn recent_signals(
         &self,
         request: Request<v1::ListRecentSignalsRequest>,
-    ) -> Answered<v1::ListRecentSignalsResponse> {
+    ) -> RpcResult<v1::ListRecentSignalsResponse> {
         let signal_types = &self.membership.shards.signal_types;
         Ok(Response::new(signal_types.recent(self.membership.me, request.get_ref())))
     }
@@ -382,7 +382,7 @@ impl PeerApi {
     async fn propose_verify(
         &self,
         request: Request<wire::ProposeVerifyRequest>,
-    ) -> Answered<wire::ProposeVerifyResponse> {
+    ) -> RpcResult<wire::ProposeVerifyResponse> {
         let membership = self.membership.clone();
         let answer = own_groups::propose_verify(&membership, request.into_inner().shard).await;
         Ok(Response::new(answer))

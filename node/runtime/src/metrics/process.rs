@@ -61,7 +61,7 @@ mod tests {
     use super::cgroup_limit;
 
     #[test]
-    fn the_lowest_limit_of_a_group_and_its_ancestors_applies() -> std::io::Result<()> {
+    fn the_lowest_memory_limit_of_a_cgroup_and_its_ancestors_applies() -> std::io::Result<()> {
         let mount = tempfile::tempdir()?;
         for (group, file, limit) in [
             ("slice", "memory.max", "2000\n"),

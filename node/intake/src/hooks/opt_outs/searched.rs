@@ -76,7 +76,8 @@ impl Generations {
         let is_old = (self.started).is_some_and(|at| at.elapsed() > GENERATION_TIME);
         if is_old || self.size >= GENERATION_SIZE {
             self.both[1] = std::mem::take(&mut self.both[0]);
-            (self.started, self.size) = (Some(Instant::now()), 0);
+            self.started = Some(Instant::now());
+            self.size = 0;
         }
     }
 }
@@ -169,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_late_result_outlives_neither_an_erasure_nor_an_acknowledgement() {
+    fn a_search_result_is_discarded_after_an_erasure_or_acknowledgement() {
         let searched = Searched::default();
         let hook = &CatalogHook::default();
         let at = |time| OptOut { time: Some(time), ..OptOut::default() };

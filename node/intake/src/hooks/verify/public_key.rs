@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_are_found_in_and_beside_damaged_blocks() {
+    fn public_keys_are_parsed_despite_damaged_pem_blocks() {
         // From RFC 8410, section 10.1.
         let body = "MCowBQYDK2VwAyEAGb9ECWmEzf6FQbrBZ9w7lshQhqowtrbLDFw4rXAxZuE=";
         let bare = "19bf44096984cdfe8541bac167dc3b96c85086aa30b6b6cb0c5c38ad703166e1";

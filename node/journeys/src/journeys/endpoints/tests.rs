@@ -2,7 +2,7 @@ use crate::journeys::endpoints::add;
 use sojourn_proto::v1::{Breaker, EndpointState};
 
 #[test]
-fn the_worst_state_is_shown_with_the_webhooks_of_all_nodes() {
+fn merging_endpoint_states_keeps_the_worst_and_sums_webhook_counts() {
     let state = |breaker: Breaker, failures, waiting| EndpointState {
         breaker: breaker.into(),
         failures,

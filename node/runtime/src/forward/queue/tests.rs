@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 #[test]
-fn only_who_is_in_the_lines_is_waited_for() {
+fn a_queued_signal_holds_back_only_its_own_customer() {
     let dir = tempfile::tempdir().unwrap();
     let signal_types = crate::signal_types::SignalTypes::open(dir.path(), None);
     let shards = Arc::new(Shards::new(1, signal_types));

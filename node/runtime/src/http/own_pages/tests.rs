@@ -2,7 +2,7 @@ use crate::http::OwnPages;
 use http::{HeaderMap, HeaderValue, Method, header};
 
 #[test]
-fn only_programs_and_own_pages_may_post() {
+fn only_non_browser_clients_and_same_origin_pages_may_post() {
     let pages = OwnPages::new([Some("Crm.example"), Some("https://Public.example/x")]);
     let none: Option<&str> = None;
     let cases = [

@@ -13,7 +13,7 @@ struct Folder {
 }
 
 #[test]
-fn a_folder_is_admitted_exactly_if_it_has_all_that_a_peer_has_seen() {
+fn a_data_directory_is_admitted_only_if_it_has_every_write_that_a_peer_has_seen() {
     let mut verdicts = [0; 2];
     for seed in 0..300 {
         let mut dice = Dice::new(seed);

@@ -46,7 +46,7 @@ fn cluster_of(nodes: u64) -> ClusterState {
 }
 
 #[test]
-fn returning_nodes_get_as_long_as_the_outage_lasted_up_to_the_usual_delay() {
+fn the_grace_period_after_an_outage_equals_its_length_up_to_the_replacement_delay() {
     let cluster = cluster_of(5);
     let start = Instant::now();
     let mut grace = Grace::default();
@@ -83,7 +83,7 @@ fn nodes_on_one_machine_can_swap_ports() {
 }
 
 #[test]
-fn only_a_newcomer_at_the_same_address_shortens_the_delay() {
+fn only_a_new_node_at_the_same_address_shortens_the_replacement_delay() {
     // The node at node 1's address, whether each unreachable node is overdue, and the nodes to
     // remove.
     for (at_address, away, expected) in [

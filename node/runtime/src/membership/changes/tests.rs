@@ -35,7 +35,7 @@ fn wish(kind: Kind) -> v1::Wish {
 }
 
 #[test]
-fn what_cannot_be_wished_is_refused_with_what_to_do() {
+fn an_invalid_membership_change_is_rejected_with_advice() {
     use v1::NodeState::{Active, Joining, Removed};
     let three = cluster(&[Active, Active, Active, Removed, Joining], &[&[1, 2, 3], &[2, 3, 1]]);
     let one = cluster(&[Active], &[&[1]]);
@@ -86,7 +86,7 @@ fn what_cannot_be_wished_is_refused_with_what_to_do() {
 }
 
 #[test]
-fn one_that_runs_and_holds_replicas_is_removed_only_by_force() {
+fn a_running_node_with_replicas_is_removed_only_by_force() {
     use v1::NodeState::Active;
     let four = cluster(&[Active; 4], &[&[1, 2, 3], &[2, 3, 1]]);
     let none = BTreeMap::new();
@@ -110,7 +110,7 @@ fn one_that_runs_and_holds_replicas_is_removed_only_by_force() {
 }
 
 #[test]
-fn a_node_that_is_removed_is_left_first_and_one_that_is_gone_at_once() {
+fn a_voting_node_is_drained_before_removal_and_an_unused_one_is_removed_at_once() {
     use v1::NodeState::Active;
     let four = cluster(&[Active; 4], &[&[1, 2, 3], &[2, 3, 4]]);
     let none = BTreeMap::new();
@@ -130,7 +130,7 @@ fn a_node_that_is_removed_is_left_first_and_one_that_is_gone_at_once() {
 }
 
 #[test]
-fn fewer_replicas_than_three_are_noted() {
+fn a_plan_warns_if_it_leaves_fewer_than_three_replicas() {
     use v1::NodeState::Active;
     let none = BTreeMap::new();
     let voters = BTreeSet::from([1, 2, 3]);

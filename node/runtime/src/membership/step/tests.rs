@@ -19,7 +19,7 @@ fn truth(owner: NodeId, voters: &[NodeId], target: &[NodeId]) -> Truth {
 }
 
 #[test]
-fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
+fn a_departing_owner_transfers_leadership_to_an_eligible_node() {
     for (voters, target, all_able, without_1) in [
         // The preferred owner cannot take over, so the next one does.
         (vec![1, 2, 3, 4], vec![1, 2, 4], "to node 1", "to node 2"),
@@ -41,7 +41,7 @@ fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
 }
 
 #[test]
-fn nobody_who_is_away_is_made_a_voter() {
+fn an_unreachable_node_is_not_made_a_voter() {
     for (voters, target, caught_up, away, expected) in [
         // Reachable nodes catch up first.
         (vec![1], vec![4, 5], vec![4], vec![4], "until node 5 has caught up"),
