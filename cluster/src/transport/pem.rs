@@ -135,7 +135,7 @@ pub fn roots(
 type Certificate = CertificateInner<Raw>;
 
 fn parse(certificates: &[CertificateDer<'static>]) -> Vec<Certificate> {
-    certificates.iter().map(|der| Certificate::from_der(der)).flatten().collect()
+    certificates.iter().filter_map(|der| Certificate::from_der(der).ok()).collect()
 }
 
 /// Returns when a certificate expires, in seconds since 1970.
