@@ -158,12 +158,12 @@ fn within<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
 }
 
 fn span(text: &str) -> Result<i64, &'static str> {
-    let wrong = "expected a duration such as 30d";
-    let span: Span = text.parse().map_err(|_| wrong)?;
+    let error = "expected a duration such as 30d";
+    let span: Span = text.parse().map_err(|_| error)?;
     let days = SpanRelativeTo::days_are_24_hours();
-    let time: SignedDuration = span.to_duration(days).map_err(|_| wrong)?;
-    let micros = i64::try_from(time.as_micros()).map_err(|_| wrong)?;
-    if micros > 0 { Ok(micros) } else { Err(wrong) }
+    let time: SignedDuration = span.to_duration(days).map_err(|_| error)?;
+    let micros = i64::try_from(time.as_micros()).map_err(|_| error)?;
+    if micros > 0 { Ok(micros) } else { Err(error) }
 }
 
 impl Definition {
@@ -379,7 +379,7 @@ touchpoints: desk.*
     }
 
     #[test]
-    fn a_path_has_stages_and_touchpoints_until_it_ends() {
+    fn signals_become_stages_and_touchpoints_until_the_path_ends() {
         let events = [
             ("web.form", 0),
             ("bank.A_SUBMITTED", 1),
@@ -404,7 +404,7 @@ touchpoints: desk.*
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn an_invalid_definition_is_rejected_with_the_reason() {
         for (wrong, says) in [
             ("paths: Loan\ntouchpoints: a", "expected a lower-case letter"),
             ("paths: loan", "names no signals"),
@@ -433,7 +433,7 @@ touchpoints: desk.*
     }
 
     #[test]
-    fn a_stage_is_reached_by_several_signals_or_by_those_that_count() {
+    fn a_stage_can_require_a_set_of_signals_a_sequence_or_a_condition() {
         let text = "
 paths: loan
 ends: { after: never }

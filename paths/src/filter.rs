@@ -418,7 +418,7 @@ impl Filter {
     fn on_times(&self, zone: &TimeZone, all: &mut Vec<Condition>) {
         if !self.version.is_empty() {
             let versions = self.version.clone();
-            all.push(Box::new(move |case| versions.contains(&case.whose.version)));
+            all.push(Box::new(move |case| versions.contains(&case.id.version)));
         }
         if self.touching.is_bounded() {
             let touching = self.touching.resolve(zone);

@@ -9,7 +9,7 @@
 //! for (customer, activity, time) in events {
 //!     log.add(&Event { case: customer, activity, time, start: None })?;
 //! }
-//! let starts = report::make("start_activities", &log.build(), &Query::default())?;
+//! let starts = report::compute("start_activities", &log.build(), &Query::default())?;
 //! assert_eq!(starts, serde_json::json!({ "asked": 2 }));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

@@ -95,7 +95,7 @@ pub struct CaseId<'a> {
 
 /// One case; it has at least one event.
 pub struct Case<'a> {
-    pub whose: CaseId<'a>,
+    pub id: CaseId<'a>,
     /// The path's number, from 1, when a definition splits a customer's events into several paths.
     pub path: u32,
     /// Each event's activity, in order.
@@ -117,19 +117,19 @@ impl Case<'_> {
     /// The case's name, followed by the path's number unless it is the first: `ann (2)`.
     pub fn title(&self) -> Cow<'_, str> {
         match self.path {
-            1 => self.whose.name.into(),
-            path => format!("{} ({path})", self.whose.name).into(),
+            1 => self.id.name.into(),
+            path => format!("{} ({path})", self.id.name).into(),
         }
     }
 
     /// Whether it is an execution of a journey.
     pub(crate) fn is_execution(&self) -> bool {
-        self.whose.version != 0
+        self.id.version != 0
     }
 
     /// Whether the case is an execution that a customer merge ended.
     pub(crate) fn is_merged(&self) -> bool {
-        self.whose.ending == Ending::Merged
+        self.id.ending == Ending::Merged
     }
 
     /// A property at one of the events.
@@ -138,7 +138,7 @@ impl Case<'_> {
         if column < self.columns {
             return self.cells[event * self.columns + column];
         }
-        let value = self.whose.values.get(column).copied().unwrap_or_default();
+        let value = self.id.values.get(column).copied().unwrap_or_default();
         EventValue::constant(value, event == 0)
     }
 
@@ -289,9 +289,9 @@ impl Log {
     }
 
     /// The name and newest value of each property that is set for a case.
-    pub fn known<'a>(&'a self, whose: CaseId<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub fn known<'a>(&'a self, id: CaseId<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.variables.iter().filter_map(move |(name, variable)| {
-            let at = (*whose.values.get(*variable)? as usize).checked_sub(1)?;
+            let at = (*id.values.get(*variable)? as usize).checked_sub(1)?;
             (name != SHARED_SIGNAL).then(|| (name.as_str(), &*self.values.texts[at]))
         })
     }
@@ -307,19 +307,19 @@ impl Log {
     }
 
     /// Visits each case, in order of name.
-    pub fn each(&self, mut look: impl FnMut(&Case<'_>)) {
-        self.each_row(|case, _| look(case));
+    pub fn each(&self, mut visit: impl FnMut(&Case<'_>)) {
+        self.each_row(|case, _| visit(case));
     }
 
     #[inline]
-    fn each_row(&self, mut look: impl FnMut(&Case<'_>, &Row<'_>)) {
+    fn each_row(&self, mut visit: impl FnMut(&Case<'_>, &Row<'_>)) {
         let mut activities = Vec::new();
         for at in 0..self.cases.len() {
             let row = self.cases.row(at);
             activities.clear();
             activities.extend(row.activities.iter().map(|a| self.numbers[*a as usize]));
             let case = Case {
-                whose: row.whose,
+                id: row.id,
                 path: row.path,
                 activities: &activities,
                 times: row.times,
@@ -328,7 +328,7 @@ impl Log {
                 cells: row.cells,
                 columns: self.cases.columns,
             };
-            look(&case, &row);
+            visit(&case, &row);
         }
     }
 }

@@ -277,7 +277,7 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         SANKEY_COLLAPSED => Some(flows::sankey_collapsed(log)),
         PATHS_FROM => flows::paths_from(log, query.anchor_from.as_deref()),
         PATHS_TO => flows::paths_to(log, query.anchor_to.as_deref()),
-        FUNNEL => query.funnel.as_ref().map(|asked| funnel::report(scope, asked)).transpose()?,
+        FUNNEL => query.funnel.as_ref().map(|options| funnel::report(scope, options)).transpose()?,
         DWELL_UNTIL_NEXT => Some(edges::dwell(log)),
         DROPOFF => Some(goals::dropoff(scope)),
         IN_PROGRESS => Some(flows::in_progress(scope)),
@@ -293,9 +293,9 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         JOURNEYS => Some(sessions::journeys(log)),
         INTERVAL => log.has_starts().then(|| intervals::report(log)),
         CONFORMANCE => Some(conformance::report(log, query)),
-        COMPARE => query.compare.as_ref().map(|asked| compare::report(scope, asked)).transpose()?,
-        DRIFT => query.drift.as_ref().map(|asked| drift::report(scope, asked)),
-        PIVOT => query.pivot.as_ref().map(|asked| pivot::report(scope, asked)).transpose()?,
+        COMPARE => query.compare.as_ref().map(|options| compare::report(scope, options)).transpose()?,
+        DRIFT => query.drift.as_ref().map(|options| drift::report(scope, options)),
+        PIVOT => query.pivot.as_ref().map(|options| pivot::report(scope, options)).transpose()?,
         ATTRIBUTION => touches::Channels::new(scope, &query.attribution.clone().unwrap_or_default())?
             .map(|channels| touches::report(scope, &channels))
             .transpose()?,

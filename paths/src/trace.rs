@@ -54,17 +54,17 @@ impl Trace {
     }
 
     /// Inserts an event in time order, after any with the same time. If the trace already has
-    /// `most` events, the oldest eighth is dropped first. Returns the number dropped.
-    pub fn insert(&mut self, activity: Activity, time: i64, most: usize) -> usize {
+    /// `limit` events, the oldest eighth is dropped first. Returns the number dropped.
+    pub fn insert(&mut self, activity: Activity, time: i64, limit: usize) -> usize {
         let new = Step { activity, time, start: time };
-        if self.events < most && (self.events == 0 || time >= self.last) {
+        if self.events < limit && (self.events == 0 || time >= self.last) {
             write(&mut self.bytes, new, self.last, false);
             self.last = time;
             self.events += 1;
             return 0;
         }
         let mut all: Vec<Step> = steps(&self.bytes).collect();
-        let dropped = place(&mut all, new, most);
+        let dropped = place(&mut all, new, limit);
         *self = Trace::default();
         for step in all {
             write(&mut self.bytes, step, self.last, false);
@@ -97,8 +97,8 @@ pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8
 }
 
 /// Like [`Trace::insert`], for decoded events.
-pub fn place(all: &mut Vec<Step>, new: Step, most: usize) -> usize {
-    let dropped = if all.len() < most { 0 } else { (most / 8).max(1) };
+pub fn place(all: &mut Vec<Step>, new: Step, limit: usize) -> usize {
+    let dropped = if all.len() < limit { 0 } else { (limit / 8).max(1) };
     all.drain(..dropped);
     let place = all.partition_point(|step| step.time <= new.time);
     all.insert(place, new);
@@ -177,14 +177,14 @@ mod tests {
     use super::*;
 
     /// Builds a trace from these events, and returns it with the number of events dropped.
-    fn trace(events: &[(Activity, i64)], most: usize) -> (Trace, usize) {
+    fn trace(events: &[(Activity, i64)], limit: usize) -> (Trace, usize) {
         let mut trace = Trace::default();
-        let lost = events.iter().map(|(a, time)| trace.insert(*a, *time, most)).sum();
+        let lost = events.iter().map(|(a, time)| trace.insert(*a, *time, limit)).sum();
         (trace, lost)
     }
 
     #[test]
-    fn a_late_event_goes_behind_all_that_are_not_later() {
+    fn a_late_event_is_inserted_after_events_with_earlier_or_equal_times() {
         let (late, _) = trace(&[(1, 10), (2, 30), (3, 10), (4, 20), (5, -5)], 9);
         let (sorted, _) = trace(&[(5, -5), (1, 10), (3, 10), (4, 20), (2, 30)], 9);
         assert_eq!(late, sorted);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn events_come_back_as_they_were_written_whatever_their_times() {
+    fn events_with_any_timestamps_round_trip_through_the_encoding() {
         let times = [0, 5, 5, -3, i64::MAX, i64::MIN, 1_318_333_540_000_000];
         for with_start in [false, true] {
             let mut bytes = Vec::new();

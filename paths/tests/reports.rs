@@ -112,7 +112,7 @@ proptest! {
 
     /// Cases may come in any order, and be mixed: only the order within each counts.
     #[test]
-    fn only_the_order_within_a_case_counts(rows in rows()) {
+    fn reports_do_not_depend_on_how_cases_are_interleaved(rows in rows()) {
         let query = Query { goals: vec!["buy".to_owned()], ..Query::default() };
         let mut apart = rows.clone();
         apart.sort_by_key(|row| std::cmp::Reverse(row.0));
@@ -120,7 +120,7 @@ proptest! {
     }
 
     #[test]
-    fn edges_and_variants_are_those_of_the_sequences(rows in rows()) {
+    fn edges_and_variants_match_a_naive_count(rows in rows()) {
         let mut edges: BTreeMap<(&str, &str), Vec<i64>> = BTreeMap::new();
         let mut variants: BTreeMap<Vec<&str>, u64> = BTreeMap::new();
         let mut follows: BTreeMap<(&str, &str), BTreeSet<usize>> = BTreeMap::new();
@@ -163,7 +163,7 @@ proptest! {
 
     /// What flows into an activity at a step flows out of it.
     #[test]
-    fn flows_add_up(rows in rows()) {
+    fn flows_into_a_step_equal_flows_out_of_it(rows in rows()) {
         for report in ["sankey", "sankey_collapsed"] {
             let links = make(report, &rows, &Query::default());
             let mut flows: BTreeMap<(u64, String), i64> = BTreeMap::new();
@@ -183,7 +183,7 @@ proptest! {
     }
 
     #[test]
-    fn funnels_find_the_deepest_and_earliest_way(
+    fn a_funnel_picks_the_earliest_of_the_deepest_attempts(
         rows in rows(),
         steps in vec(vec(0..NAMES.len(), 1..3), 1..4),
         window in 0..8_i64,
@@ -220,7 +220,7 @@ proptest! {
 
     /// The reference is a shortest-path search over pairs of events consumed and model state.
     #[test]
-    fn alignments_cost_as_little_as_can_be(rows in rows()) {
+    fn alignment_costs_are_minimal(rows in rows()) {
         let found = make("conformance", &rows, &Query::default());
         let model = &found["model"];
         let names = |key: &str| -> Vec<&str> {
@@ -269,7 +269,7 @@ proptest! {
 }
 
 #[test]
-fn sessions_end_after_a_silence_and_stages_take_the_first_rule_that_fits() {
+fn sessions_end_after_inactivity_and_stages_use_the_first_matching_rule() {
     // The first case asks at 0 s and 1 s, buys at 2 s, and calls at 9 s, after the session has
     // ended.
     let rows = [(0, 0, 0), (0, 0, 1), (0, 1, 2), (0, 2, 9), (1, 4, 3)];
@@ -325,7 +325,7 @@ fn compared(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
 
 proptest! {
     #[test]
-    fn two_groups_have_the_figures_of_each(rows in rows()) {
+    fn a_group_comparison_matches_a_naive_count_of_each_group(rows in rows()) {
         let (with, without): (Vec<_>, Vec<_>) = cases(&rows)
             .into_iter()
             .partition(|case| case.iter().any(|event| event.0 == 1));
@@ -345,7 +345,7 @@ proptest! {
 }
 
 #[test]
-fn a_difference_is_named_where_it_is_more_than_chance() {
+fn a_significant_difference_between_groups_is_reported() {
     let mut rows = Vec::new();
     for case in 0..200_usize {
         let first = case % 2 == 0;
@@ -410,7 +410,7 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
 }
 
 #[test]
-fn a_difference_within_chance_is_not_named() {
+fn an_insignificant_difference_between_groups_is_not_reported() {
     let mut log = LogBuilder::default();
     for (group, buyers) in [("web", 54), ("shop", 50)] {
         for n in 0..100 {
@@ -428,7 +428,7 @@ fn a_difference_within_chance_is_not_named() {
 }
 
 #[test]
-fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
+fn a_pivot_uses_its_time_zone_and_groups_excess_rows_into_a_remainder() {
     let mut log = LogBuilder::default();
     let mut add = |case: &str, activity: &str, time: &str| {
         let time: jiff::Timestamp = time.parse().expect("a time");
@@ -487,7 +487,7 @@ fn versions_of_a_journey_are_distinguished() {
     let mut rows = CaseRows::default();
     rows.add(Step { activity: number, time: 0, start: 0 });
     for (name, version) in [("ann", 2), ("bob", 10), ("cat", 2)] {
-        let whose = CaseId {
+        let id = CaseId {
             identifier: "email",
             name,
             key: 1,
@@ -495,7 +495,7 @@ fn versions_of_a_journey_are_distinguished() {
             ending: Default::default(),
             values: &[],
         };
-        log.add_rows(whose, 1, &rows);
+        log.add_rows(id, 1, &rows);
     }
     let log = log.build();
     let query = |config: Value| serde_json::from_value(config).expect("a query");
@@ -530,7 +530,7 @@ fn of_sixty_days(late: (u64, i64)) -> Log {
 }
 
 #[test]
-fn what_has_changed_of_late_is_distinguished_from_those_who_are_on_their_way() {
+fn drift_reports_recent_changes_but_not_paths_that_are_merely_unfinished() {
     let query: Query = serde_json::from_value(json!({ "drift": {} })).expect("a query");
     let changed = |late| {
         let found = report::make("drift", &of_sixty_days(late), &query).expect("a report");

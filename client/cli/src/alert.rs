@@ -172,8 +172,8 @@ impl RuleArgs {
             Kind::Late => AlertKind::Late,
         };
         let subject = self.subject.clone().unwrap_or_default();
-        let is_it = |rule: &AlertRule| rule.kind() == kind && rule.subject == subject;
-        match settings.rules.iter().position(is_it) {
+        let is_match = |rule: &AlertRule| rule.kind() == kind && rule.subject == subject;
+        match settings.rules.iter().position(is_match) {
             Some(place) => Ok(settings.rules.remove(place)),
             None => Err(AlertRule { kind: kind.into(), subject, ..Default::default() }),
         }
@@ -245,15 +245,15 @@ pub(super) async fn run(
         }
 
         AlertCommand::Recipient(RecipientCommand::Remove(to)) => {
-            let is_it = |one: &AlertRecipient| match &to.email {
+            let is_match = |one: &AlertRecipient| match &to.email {
                 Some(email) => one.endpoint.is_empty() && address(&one.email) == address(email),
                 None => Some(&one.endpoint) == to.endpoint.as_ref(),
             };
             let edit = |settings: &mut AlertSettings| {
-                if !settings.recipients.iter().any(is_it) {
+                if !settings.recipients.iter().any(is_match) {
                     return Err("there is no such recipient; see `alert settings`");
                 }
-                settings.recipients.retain(|one| !is_it(one));
+                settings.recipients.retain(|one| !is_match(one));
                 Ok(())
             };
             change(&client, &to.actor, output, edit).await?;

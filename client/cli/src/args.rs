@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations() {
+    fn durations_parse_with_units_and_malformed_ones_are_rejected() {
         let cases = [
             ("500ms", Some(Duration::from_millis(500))),
             ("5s", Some(Duration::from_secs(5))),

@@ -246,8 +246,8 @@ async fn export(
     let mut responses = std::pin::pin!(responses.map_err(CliError::reading)?);
 
     let name = path.as_ref().map_or("the export".to_owned(), |p| p.display().to_string());
-    let failed = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
-    let mut file = path.as_ref().map(std::fs::File::create).transpose().map_err(failed)?;
+    let to_error = |error: std::io::Error| CliError::no(format!("cannot write {name}: {error}"));
+    let mut file = path.as_ref().map(std::fs::File::create).transpose().map_err(to_error)?;
 
     let mut lines = 0_usize;
     while let Some(response) = responses.next().await {
@@ -257,12 +257,12 @@ async fn export(
             Some(file) => file.write_all(text.as_bytes()),
             None => output.stream().write_all(text.as_bytes()),
         };
-        written.map_err(failed)?;
+        written.map_err(to_error)?;
     }
 
     match file {
         Some(file) => {
-            file.sync_all().map_err(failed)?;
+            file.sync_all().map_err(to_error)?;
             let rows = lines.saturating_sub(2);
             if output.json() {
                 output.value(&serde_json::json!({ "file": name, "rows": rows }));
@@ -271,6 +271,6 @@ async fn export(
             }
             Ok(())
         }
-        None => output.stream().flush().map_err(failed),
+        None => output.stream().flush().map_err(to_error),
     }
 }

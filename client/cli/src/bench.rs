@@ -119,9 +119,11 @@ async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
         Err(e) if e.is_not_found() => {}
         Err(e) => return Err(CliError::reading(e)),
     }
-    let answer = client.publish(JOURNEY, "bench").await?;
-    output
-        .talk(format_args!("published the journey {} version {}", answer.journey, answer.version));
+    let response = client.publish(JOURNEY, "bench").await?;
+    output.talk(format_args!(
+        "published the journey {} version {}",
+        response.journey, response.version
+    ));
     Ok(())
 }
 
@@ -145,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn data_has_the_size_asked_for_and_is_an_object() {
+    fn the_payload_is_a_json_object_of_the_requested_size() {
         for bytes in [10, 11, 200, 4_096] {
             let data = data(bytes);
             assert_eq!(data.len(), bytes);
@@ -157,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_journey_of_the_bench_can_be_published() {
+    fn the_benchmark_journey_is_valid() {
         use sojourn_journey::language::compile::{Journey, Known};
         let checked = Journey::compile(JOURNEY, &Known::default());
         assert!(checked.is_ok(), "{checked:?}");

@@ -263,17 +263,17 @@ pub(super) async fn run(
         ClusterCommand::Transfer(args) => {
             // Allow a long deadline, because the current owner first waits for its running delivery
             // attempts.
-            let answer = client
+            let response = client
                 .with_deadline(sojourn_sdk::DEADLINE_MAX)
                 .cluster_transfer(args.shard, args.to.id(&client).await?, args.by.name())
                 .await?;
             if output.json() {
                 output.value(
-                    &serde_json::json!({ "shard": args.shard, "owner": answer.owner, "was": answer.was }),
+                    &serde_json::json!({ "shard": args.shard, "owner": response.owner, "was": response.was }),
                 );
             } else {
                 let names = node_names(&client).await;
-                output.talk(text::transfer(args.shard, &answer, &names));
+                output.talk(text::transfer(args.shard, &response, &names));
             }
         }
         ClusterCommand::Pause(args) => {
@@ -286,14 +286,14 @@ pub(super) async fn run(
             return control(&client, &args, Control::Cancel, output).await;
         }
         ClusterCommand::Verify(args) => {
-            let answer = client.cluster_verify(&args.shard).await.map_err(CliError::reading)?;
+            let response = client.cluster_verify(&args.shard).await.map_err(CliError::reading)?;
             if output.json() {
-                output.value(&json::verify(&answer));
+                output.value(&json::verify(&response));
             } else {
-                output.data(text::verify(&answer, &node_names(&client).await));
-                output.talk(text::verdict(&answer));
+                output.data(text::verify(&response, &node_names(&client).await));
+                output.talk(text::verdict(&response));
             }
-            return Ok(if answer.equal { Exit::Done } else { Exit::No });
+            return Ok(if response.equal { Exit::Done } else { Exit::No });
         }
     }
 

@@ -157,16 +157,16 @@ pub(super) async fn run(
         }
 
         EndpointCommand::List => {
-            let answer = client.endpoint_states().await.map_err(CliError::reading)?;
-            let endpoints = &answer.endpoints;
-            let state = |e: &v1::Endpoint| answer.states.iter().find(|s| s.name == e.name);
+            let response = client.endpoint_states().await.map_err(CliError::reading)?;
+            let endpoints = &response.endpoints;
+            let state = |e: &v1::Endpoint| response.states.iter().find(|s| s.name == e.name);
             if output.json() {
                 output
                     .value(&endpoints.iter().map(|e| json::endpoint_state(e, state(e))).collect());
             } else if endpoints.is_empty() {
                 output.talk("no endpoints; create one with `sojourn endpoint put NAME --url URL`");
             } else {
-                output.data(table(&answer));
+                output.data(table(&response));
             }
         }
 
@@ -291,7 +291,7 @@ fn rate(rate: Option<f64>) -> Result<f64, CliError> {
     }
 }
 
-fn table(answer: &v1::ListEndpointsResponse) -> Table {
+fn table(response: &v1::ListEndpointsResponse) -> Table {
     let mut table = Table::new(&[
         ("name", Align::Left),
         ("url", Align::Left),
@@ -305,7 +305,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
         ("waiting", Align::Right),
     ]);
 
-    for e in &answer.endpoints {
+    for e in &response.endpoints {
         let secret = match (e.secret_env.as_str(), e.secret_file.as_str()) {
             ("", "") => "none".to_owned(),
             (env, "") => format!("${env}"),
@@ -313,7 +313,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
         };
         // 0 stands for the default, which the help of `put` documents.
         let or = |number: u32, default: u32| if number == 0 { default } else { number };
-        let state = answer.states.iter().find(|s| s.name == e.name);
+        let state = response.states.iter().find(|s| s.name == e.name);
         let timeout = format!("{} ms", or(e.timeout_ms, 15_000));
 
         table.row([
@@ -387,7 +387,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_breaker_says_what_is_wrong_since_when_and_what_comes() {
+    fn the_breaker_text_gives_the_error_its_start_and_the_next_step() {
         let open = v1::EndpointState {
             breaker: v1::Breaker::Open.into(),
             failures: 3,

@@ -279,8 +279,8 @@ pub(super) async fn run(
         ExecutionCommand::Weekly(args) => return weekly::run(&client, args, output).await,
         ExecutionCommand::Watch(args) => return watch(&client, args, output).await,
         ExecutionCommand::Show(args) => {
-            let answer = client.get(&args.reference()?, read).await.map_err(CliError::reading)?;
-            let execution = answer.execution.unwrap_or_default();
+            let response = client.get(&args.reference()?, read).await.map_err(CliError::reading)?;
+            let execution = response.execution.unwrap_or_default();
             if output.json() {
                 output.value(&json::execution(&execution));
             } else {
@@ -344,14 +344,15 @@ pub(super) async fn run(
         ExecutionCommand::Retry(args) => {
             let command = args.by.command();
             let execution = args.execution.reference()?;
-            let answer = client.retry_action(&execution, args.action, args.new_key, &command).await;
-            commanded(answer, &command, output)?;
+            let response =
+                client.retry_action(&execution, args.action, args.new_key, &command).await;
+            commanded(response, &command, output)?;
         }
         ExecutionCommand::Skip(args) => {
             let command = args.by.command();
             let execution = args.execution.reference()?;
-            let answer = client.skip_action(&execution, args.action, &command).await;
-            commanded(answer, &command, output)?;
+            let response = client.skip_action(&execution, args.action, &command).await;
+            commanded(response, &command, output)?;
         }
     }
 
@@ -393,9 +394,9 @@ async fn list(
 ) -> Result<Exit, CliError> {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     let page_size = u32::try_from(limit.min(1_000)).unwrap_or(1_000);
-    let f = args.filter;
-    if limit > 1_000 && f.customer.is_none() {
-        let journey = f.journey.as_deref().unwrap_or_default();
+    let filter_args = args.filter;
+    if limit > 1_000 && filter_args.customer.is_none() {
+        let journey = filter_args.journey.as_deref().unwrap_or_default();
         client
             .start_download(v1::DownloadList::Executions, journey)
             .await
@@ -403,15 +404,15 @@ async fn list(
     }
 
     let condition = v1::ExecutionFilter {
-        r#where: f.whole_condition(),
-        visited: f.visited,
-        moved: f.moved,
-        batches: f.batch,
-        audiences: f.audience,
-        started: f.started,
-        entered: f.entered,
-        ended: f.ended,
-        due: f.due,
+        r#where: filter_args.whole_condition(),
+        visited: filter_args.visited,
+        moved: filter_args.moved,
+        batches: filter_args.batch,
+        audiences: filter_args.audience,
+        started: filter_args.started,
+        entered: filter_args.entered,
+        ended: filter_args.ended,
+        due: filter_args.due,
         ..Default::default()
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
@@ -419,14 +420,14 @@ async fn list(
     // Use the top-level fields rather than `filter` where possible, because older servers
     // understand them too.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
-        journey: f.journey.clone().unwrap_or_default(),
-        stage: f.stage.unwrap_or_default(),
-        statuses: f.status.into_iter().map(|s| status_of(s).into()).collect(),
-        customer: f.customer.as_ref().map(Identifier::wire),
-        version: f.version.unwrap_or_default(),
-        incident: f.incident.then_some(true),
-        overdue: f.overdue.then_some(true),
-        stalled: f.stalled.then_some(true),
+        journey: filter_args.journey.clone().unwrap_or_default(),
+        stage: filter_args.stage.unwrap_or_default(),
+        statuses: filter_args.status.into_iter().map(|s| status_of(s).into()).collect(),
+        customer: filter_args.customer.as_ref().map(Identifier::wire),
+        version: filter_args.version.unwrap_or_default(),
+        incident: filter_args.incident.then_some(true),
+        overdue: filter_args.overdue.then_some(true),
+        stalled: filter_args.stalled.then_some(true),
         filter: condition,
         order: order.into(),
         descending: args.descending,
@@ -460,7 +461,7 @@ async fn list(
         table.row(list_row(&e));
     }
 
-    if let Some(journey) = f.journey.filter(|_| shown == 0) {
+    if let Some(journey) = filter_args.journey.filter(|_| shown == 0) {
         // The server may have a warning that explains the empty result. `list_by` drops warnings,
         // so get them from a count.
         let filter = v1::ExecutionFilter { journeys: vec![journey], ..Default::default() };

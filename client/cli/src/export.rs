@@ -229,7 +229,7 @@ fn cannot_write(path: &Path, error: &io::Error) -> CliError {
 
 /// Returns `None` if the reader closed the pipe early, as `head` does.
 async fn to_standard_output(job: &Job, output: &mut Output) -> Result<Option<Exported>, CliError> {
-    let failed = |error: io::Error| match error.kind() {
+    let to_error = |error: io::Error| match error.kind() {
         io::ErrorKind::BrokenPipe if job.args.state.is_none() => Ok(None),
         _ => Err(CliError::no(format!("cannot write the export: {error}"))),
     };
@@ -238,16 +238,16 @@ async fn to_standard_output(job: &Job, output: &mut Output) -> Result<Option<Exp
     let mut pages = Pages::new(job, started.cursor.clone(), 0, has_bar);
     let mut writer = match job.writer(&started, output.stream()) {
         Ok(writer) => writer,
-        Err(error) => return failed(error),
+        Err(error) => return to_error(error),
     };
     while let Some(page) = pages.next().await? {
         if let Err(error) = writer.write_page(&page.rows) {
-            return failed(error);
+            return to_error(error);
         }
     }
     let notes = match writer.finish() {
         Ok(notes) => notes,
-        Err(error) => return failed(error),
+        Err(error) => return to_error(error),
     };
     job.save_position(&started)?;
     Ok(Some(Exported { started, rows: pages.rows, resumed: None, notes }))

@@ -205,9 +205,9 @@ async fn import_files(
         match end {
             End::Complete => {}
             End::Interrupted => exit = Exit::Interrupted,
-            End::Stopped(trouble) => {
-                output.talk(format_args!("error: {}", trouble.text));
-                exit = trouble.exit;
+            End::Stopped(failure) => {
+                output.talk(format_args!("error: {}", failure.text));
+                exit = failure.exit;
             }
         }
         if exit != Exit::Done {

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_most_frequent_kind_comes_first() {
+    fn the_most_frequent_incident_cause_is_listed_first() {
         let mut incidents = Incidents::default();
         let (mut output, captured) = Output::captured();
         incidents.tell(&mut output);

@@ -193,31 +193,31 @@ pub(super) async fn run(
         JourneyCommand::Experiment(args) => experiment::run(&args, global, output).await,
         JourneyCommand::List => list(global, output).await,
         JourneyCommand::Show(args) => {
-            let answer = global
+            let response = global
                 .client()
                 .await?
                 .journey(&args.name, args.version)
                 .await
                 .map_err(CliError::reading)?;
             if output.json() {
-                let mut value = answer.journey.as_ref().map_or_else(|| json!({}), json::journey);
-                value["version"] = answer.version.into();
-                value["text"] = answer.text.into();
-                if !answer.tests.is_empty() {
-                    value["tests"] = answer.tests.into();
+                let mut value = response.journey.as_ref().map_or_else(|| json!({}), json::journey);
+                value["version"] = response.version.into();
+                value["text"] = response.text.into();
+                if !response.tests.is_empty() {
+                    value["tests"] = response.tests.into();
                 }
                 output.value(&value);
             } else {
-                let info = answer.journey.unwrap_or_default();
+                let info = response.journey.unwrap_or_default();
                 output.talk(format_args!(
                     "{} version {} ({}, {} active, live version {})",
                     info.name,
-                    answer.version,
+                    response.version,
                     state::describe(&info),
                     show::count(info.active),
                     publish::live(&info)
                 ));
-                let text = if args.tests { &answer.tests } else { &answer.text };
+                let text = if args.tests { &response.tests } else { &response.text };
                 output.data(text.trim_end());
             }
             Ok(Exit::Done)
@@ -369,9 +369,9 @@ async fn graph(
             }
         }
     } else {
-        let answer =
+        let response =
             global.client().await?.journey(&args.journey, None).await.map_err(CliError::reading)?;
-        match Journey::compile_published(&answer.text) {
+        match Journey::compile_published(&response.text) {
             Ok(checked) => Arc::new(checked.compiled),
             Err(_) => {
                 let text = format!(

@@ -451,9 +451,9 @@ pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>
     value
 }
 
-pub(super) fn command(answer: &v1::CommandResponse) -> Value {
+pub(super) fn command(response: &v1::CommandResponse) -> Value {
     present(json!({
-        "execution": answer.execution.as_ref().map(execution), "position": position(answer.position.as_ref()),
-        "duplicate": answer.duplicate,
+        "execution": response.execution.as_ref().map(execution), "position": position(response.position.as_ref()),
+        "duplicate": response.duplicate,
     }))
 }

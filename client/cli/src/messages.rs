@@ -70,8 +70,8 @@ async fn list(
 ) -> Result<(), CliError> {
     let only = filter.only.as_deref().unwrap_or_default().to_uppercase();
     request.set_only(MessageStatus::from_str_name(&format!("{PREFIX}{only}")).unwrap_or_default());
-    let mut room = if filter.limit == 0 { usize::MAX } else { filter.limit };
-    request.page_size = room.min(PAGE) as u32;
+    let mut remaining = if filter.limit == 0 { usize::MAX } else { filter.limit };
+    request.page_size = remaining.min(PAGE) as u32;
 
     let owner = if request.customer.is_some() { "journey" } else { "customer" };
     let mut table =
@@ -81,12 +81,12 @@ async fn list(
         |page_token| client.messages(v1::ListMessagesRequest { page_token, ..request.clone() });
     let mut pager = Pager::reading();
     let mut is_cut = false;
-    while room > 0
+    while remaining > 0
         && let Some(page) = pager.next(fetch).await?
     {
-        is_cut = page.messages.len() > room;
-        for message in page.messages.iter().take(room) {
-            room -= 1;
+        is_cut = page.messages.len() > remaining;
+        for message in page.messages.iter().take(remaining) {
+            remaining -= 1;
             if output.json() {
                 output.line(&to_json(message));
                 continue;

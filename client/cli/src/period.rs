@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn ages_count_back_from_now() {
+    fn relative_times_count_back_from_now() {
         for (text, hours) in [("now", 0), ("7d", 168), ("1d12h", 36), ("-2h", -2)] {
             let before = now();
             let time = text.parse::<TimeArg>().unwrap().micros(&TimeZone::UTC);
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_lists_the_accepted_forms() {
+    fn an_invalid_time_is_rejected_with_the_accepted_formats() {
         for text in ["", "yesterday", "7", "7y", "10:00", "2026-02-30", "2026-12-01T25:00"] {
             let error = text.parse::<TimeArg>().unwrap_err();
             for part in ["not a valid time", "2026-11-21", "T10:00:00Z", "7d", "now"] {

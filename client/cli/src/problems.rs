@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_hides_no_name_suggestion_or_error() {
+    fn summarising_similar_warnings_keeps_all_names_suggestions_and_errors() {
         let names = [("a", ""), ("b", "try `be`"), ("c", ""), ("d", "")];
         let expected = "f:1:1: warning: `a` is unknown\n    and 2 more like this: `c` on line 3, `d` on line 4\n\
                         f:2:1: warning: `b` is unknown\n    help: try `be`\n";

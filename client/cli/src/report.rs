@@ -370,7 +370,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_of_a_server_is_shown_as_text() {
+    fn a_server_report_is_formatted_as_stage_and_outcome_tables() {
         let answer = v1::ReportResponse {
             journey: "loan".into(),
             started: 13_087,

@@ -144,8 +144,7 @@ pub(super) async fn run(
 }
 
 fn users(secret: &Secret) -> String {
-    let all = secret.used_by.iter();
-    Vec::from_iter(all.map(|one| format!("{} {}", one.kind, one.name))).join(", ")
+    Vec::from_iter(secret.used_by.iter().map(|one| format!("{} {}", one.kind, one.name))).join(", ")
 }
 
 fn list(listed: &ListSecretsResponse, output: &mut Output) {

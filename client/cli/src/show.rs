@@ -314,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_grouped() {
+    fn numbers_are_formatted_with_thousands_separators() {
         assert_eq!(
             [count(0), count(999), count(1_000), count(92_093)],
             ["0", "999", "1,000", "92,093"]
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_are_written_in_their_two_largest_units() {
+    fn durations_are_formatted_in_their_two_largest_units() {
         for (seconds, text) in [
             (0.0, "0 s"),
             (0.582, "0.582 s"),

@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn data_that_is_no_object_is_reported_without_showing_it() {
+    fn non_object_data_is_rejected_without_being_echoed() {
         let long = format!("{{\"a\": \"{}", "x".repeat(100_000));
         for (text, expected) in [
             ("[1]", "--data: it is a list, expected a json object"),
@@ -169,9 +169,9 @@ mod tests {
             ),
             (long.as_str(), "--data: it is not json"),
         ] {
-            let trouble = object("data", text).expect_err("it is not an object");
-            assert_eq!(trouble.exit, Exit::Usage);
-            assert!(trouble.text.starts_with(expected) && trouble.text.len() < 200);
+            let failure = object("data", text).expect_err("it is not an object");
+            assert_eq!(failure.exit, Exit::Usage);
+            assert!(failure.text.starts_with(expected) && failure.text.len() < 200);
         }
         assert!(object("data", "{\"a\": 1}").is_ok());
     }

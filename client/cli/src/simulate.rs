@@ -226,9 +226,9 @@ fn read(
     let consent = args.consent.read(&mut mapping, &args.input)?;
     mapping.survey(&args.input);
     for (file, path) in (0..).zip(&args.input) {
-        let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+        let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
         let mut reader = mapping.open(path)?;
-        while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
+        while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
             if let Ok(signal) = &row.signal {
                 if let Some(people) = &mut people {
                     people.see(signal);
@@ -236,7 +236,7 @@ fn read(
                 all += 1;
                 without += u64::from(signal.happened().is_none());
             }
-            spool.push(file, &row).map_err(|e| failed(&e))?;
+            spool.push(file, &row).map_err(|e| to_error(&e))?;
         }
 
         if reader.are_rows_alike() && args.input.len() > 1 {
@@ -298,15 +298,15 @@ fn timeless(all: u64, without: u64) -> Option<String> {
 /// Converts a signal for the journey rules, without validating it.
 pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
     let wire = &signal.wire;
-    let wrong = |column: &str, message: String| RowError { column: column.to_owned(), message };
+    let to_error = |column: &str, message: String| RowError { column: column.to_owned(), message };
     let object = |column: &str, json: &[u8]| -> Result<BTreeMap<String, Value>, RowError> {
         if json.is_empty() {
             return Ok(BTreeMap::new());
         }
         match Value::from_json(json) {
             Ok(Value::Map(map)) => Ok(map),
-            Ok(_) => Err(wrong(column, "it is not an object".to_owned())),
-            Err(e) => Err(wrong(column, e)),
+            Ok(_) => Err(to_error(column, "it is not an object".to_owned())),
+            Err(e) => Err(to_error(column, e)),
         }
     };
 
@@ -318,7 +318,7 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
         identifiers: wire
             .identifiers
             .iter()
-            .map(|i| theirs::Identifier::new(&i.name, &i.value).map_err(|e| wrong(&i.name, e)))
+            .map(|i| theirs::Identifier::new(&i.name, &i.value).map_err(|e| to_error(&i.name, e)))
             .collect::<Result<Vec<_>, _>>()?,
         data: object("data", &wire.data)?,
         attributes: object("attributes", &wire.attributes)?,
@@ -344,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_clock_shows_without_times_is_reported() {
+    fn signals_without_timestamps_produce_a_warning_about_the_clock() {
         assert_eq!(timeless(0, 0), None);
         assert_eq!(timeless(1, 0), None);
         let all = timeless(2, 2).unwrap_or_default();

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_are_aligned_and_control_characters_are_taken_out() {
+    fn columns_are_aligned_and_control_characters_are_removed() {
         let mut table =
             Table::new(&[("stage", Align::Left), ("here", Align::Right), ("note", Align::Left)]);
         table.row(["angefragt", "7", ""]);

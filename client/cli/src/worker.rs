@@ -54,7 +54,7 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
     let Some((name, arguments)) = program.split_first() else {
         return Err("no program".to_owned());
     };
-    let wrong = |error: std::io::Error| format!("{name}: {error}");
+    let to_error = |error: std::io::Error| format!("{name}: {error}");
     let customer = call.customer.unwrap_or_default();
     let mut child = Command::new(name)
         .args(arguments)
@@ -75,13 +75,13 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         .stderr(Stdio::piped())
         .kill_on_drop(true)
         .spawn()
-        .map_err(wrong)?;
+        .map_err(to_error)?;
 
     if let Some(mut input) = child.stdin.take() {
         // The program may exit without reading its input.
         let _ = input.write_all(&call.data).await;
     }
-    let ended = child.wait_with_output().await.map_err(wrong)?;
+    let ended = child.wait_with_output().await.map_err(to_error)?;
 
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
     if !ended.status.success() {

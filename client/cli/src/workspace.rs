@@ -278,8 +278,8 @@ async fn update(
         client.get_workspace(name).await.map_err(CliError::reading)?.workspace.unwrap_or_default();
     for origin in &args.remove_origin {
         let allowed = &mut current.allowed_origins;
-        let is_it = |one: &String| one.eq_ignore_ascii_case(origin.trim_end_matches('/'));
-        let Some(place) = allowed.iter().position(is_it) else {
+        let is_match = |one: &String| one.eq_ignore_ascii_case(origin.trim_end_matches('/'));
+        let Some(place) = allowed.iter().position(is_match) else {
             return Err(CliError::no(format!(
                 "{origin} is not an allowed origin of workspace {name}; `sojourn workspace show {name}` lists them"
             )));

@@ -13,7 +13,7 @@ fn touches(paths: &[(&str, u32, u32)]) -> Touches {
 }
 
 #[test]
-fn rules_share_conversions_as_their_names_say() {
+fn each_rule_based_model_divides_conversions_by_its_own_weights() {
     let report = touches(&[("mail > ads > ads > shop", 10, 0), ("shop", 2, 3)]).report();
     assert_eq!(report["conversions"], 12);
     assert_eq!(report["nulls"], 3);
@@ -34,7 +34,7 @@ fn rules_share_conversions_as_their_names_say() {
 }
 
 #[test]
-fn the_chain_loses_what_went_through_a_channel() {
+fn removing_a_channel_from_the_markov_chain_loses_its_conversions() {
     // Paths start at a (2/3) or b (1/3). From a, half continue to b and half are lost. From b, all
     // convert.
     let report = touches(&[("a > b", 1, 0), ("a", 0, 1), ("b", 1, 0)]).report();
@@ -85,7 +85,7 @@ fn walked(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
 }
 
 #[test]
-fn removal_effects_are_those_of_walks_that_end_at_the_channel() {
+fn removal_effects_match_a_step_by_step_simulation() {
     let paths = [
         ("mail > ads > mail > shop", 7, 3),
         ("ads > ads > shop", 2, 9),
@@ -105,7 +105,7 @@ fn removal_effects_are_those_of_walks_that_end_at_the_channel() {
 }
 
 #[test]
-fn what_is_no_path_is_refused() {
+fn empty_paths_blank_channels_and_negative_counts_are_rejected() {
     let mut touches = Touches::default();
     assert_eq!(touches.add(" ", 1.0, 0.0, 0.0), Err(PathError::Empty));
     let blank = PathError::Blank("mail >> shop".to_owned());

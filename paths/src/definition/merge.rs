@@ -172,7 +172,7 @@ ends: { after: never }
 ";
 
     #[test]
-    fn a_merged_definition_has_what_each_has_and_its_text_says_the_same() {
+    fn a_merged_definition_combines_its_inputs_and_round_trips_as_yaml() {
         let read = |text: &str| Definition::read(text).expect("it is one");
         let both = Definition::merged("both", &[read(WEB), read(DESK)]).expect("they fit");
         assert_eq!(both.stages[0].on, ["web.seen", "desk.came"]);

@@ -27,7 +27,7 @@ impl Definition {
             let mut finish = |rows: &mut CaseRows, last: Step, at: usize| {
                 let end = self.end(case, at, ends.contains(&last.activity));
                 values.clear();
-                values.extend_from_slice(case.whose.values);
+                values.extend_from_slice(case.id.values);
                 if let Some(end) = end {
                     values
                         .iter_mut()
@@ -36,8 +36,8 @@ impl Definition {
                 }
 
                 number += 1;
-                let whose = CaseId { values: &values, ..case.whose };
-                paths.add_path(whose, number, rows, last.time);
+                let id = CaseId { values: &values, ..case.id };
+                paths.add_path(id, number, rows, last.time);
                 rows.start_path();
                 end.map_or(case.times.len(), |end| end + 1)
             };
@@ -94,8 +94,8 @@ impl Definition {
         paths.build()
     }
 
-    /// Registers the touchpoints in `paths`. Returns the meaning of each of the log's activities, and
-    /// the activities that end a path.
+    /// Registers the touchpoints in `paths`. Returns the meaning of each of the log's activities,
+    /// and the activities that end a path.
     fn resolve_activities(
         &self,
         log: &Log,
@@ -244,12 +244,12 @@ mod tests {
         let text = "paths: visits\ntouchpoints: [visit, paid]\nends: { at: [paid], after: 30d }";
         let log = Definition::read(text).expect("valid").view(&log.build());
         let mut found = Vec::new();
-        log.each(|path| found.push(log.known(path.whose).map(|(_, value)| value).collect()));
+        log.each(|path| found.push(log.known(path.id).map(|(_, value)| value).collect()));
         found
     }
 
     #[test]
-    fn a_path_has_the_newest_value_up_to_its_end() {
+    fn a_path_variable_takes_the_last_value_set_before_the_path_ends() {
         let same_day = [("visit", 0, "ads"), ("paid", 0, "shop"), ("visit", 0, "mail")];
         assert_eq!(channels(&same_day), ["shop", "mail"]);
         let out_of_order = [("visit", 90, "mail"), ("visit", 0, ""), ("visit", 40, "ads")];

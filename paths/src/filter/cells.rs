@@ -388,14 +388,14 @@ impl CohortCell {
         }
 
         let defaults = Cohorts::default();
-        let asked = Cohorts {
+        let options = Cohorts {
             period: self.period.unwrap_or(defaults.period),
             start: self.start.clone(),
             return_: self.return_.clone(),
             started: self.started,
             ..defaults
         };
-        let follower = Follower::new(scope, &asked)?;
+        let follower = Follower::new(scope, &options)?;
 
         let times = self.in_.resolve(&scope.query.zone());
         let active_in = self.active_in;

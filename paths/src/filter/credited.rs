@@ -34,13 +34,13 @@ impl Credited {
     /// Finds a case's conversions for which the channel gets credit, each with the channel's part
     /// of its value.
     pub(crate) fn shares(&self, scope: Scope<'_>) -> Result<Shares, ReportError> {
-        let asked = Attribution {
+        let options = Attribution {
             channels: self.channels.clone(),
             channel: self.by.clone(),
             window_s: self.window_s,
             count_cases: false,
         };
-        let channels = Channels::new(scope, &asked)?.ok_or(NEEDS_GOALS)?;
+        let channels = Channels::new(scope, &options)?.ok_or(NEEDS_GOALS)?;
         let model = self.model.as_deref().unwrap_or("linear");
         let weigh = attribution::weights(model).ok_or(ReportError::Filter(
             "`credited` needs the name of an attribution model, such as last_touch",

@@ -43,7 +43,7 @@ fn rows(value: &Value) -> &[Value] {
 }
 
 #[test]
-fn each_figure_has_a_filter_that_finds_its_customers() {
+fn every_reported_count_has_a_filter_that_selects_that_many_cases() {
     let mut figures = 0;
     for seed in 1..=4 {
         let log = log(seed);
@@ -146,7 +146,7 @@ fn each_figure_has_a_filter_that_finds_its_customers() {
 }
 
 #[test]
-fn conditions_are_combined() {
+fn filters_combine_with_lists_any_not_and_ranges() {
     let log = log(7);
     let all = log.cases() as u64;
     let count = |filter: Value| found(&log, filter).as_u64().expect("a number");
@@ -184,7 +184,7 @@ fn conditions_are_combined() {
 }
 
 #[test]
-fn spans_of_time_begin_and_end_where_they_say() {
+fn time_filters_include_their_start_and_exclude_their_end() {
     let mut log = LogBuilder::default();
     for (case, activity, time) in
         [("ann", "asked", 0), ("ann", "paid", 86_400), ("bob", "asked", 3_600)]
@@ -208,7 +208,7 @@ fn spans_of_time_begin_and_end_where_they_say() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn an_invalid_filter_is_rejected_with_the_reason() {
     let log = log(1);
     for (filter, says) in [
         (json!({ "hass": "paid" }), "unknown field `hass`"),

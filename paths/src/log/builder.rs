@@ -155,28 +155,22 @@ impl LogBuilder {
     }
 
     /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths
-    /// from 1, and `whose.values` has only the values of [`Self::constants`]. A case without events
+    /// from 1, and `id.values` has only the values of [`Self::constants`]. A case without events
     /// is ignored.
-    pub fn add_rows(&mut self, whose: CaseId<'_>, path: u32, rows: &CaseRows) {
+    pub fn add_rows(&mut self, id: CaseId<'_>, path: u32, rows: &CaseRows) {
         self.newest.clear();
         self.newest.extend(rows.now.iter().map(|now| now.latest()));
-        self.newest.extend_from_slice(whose.values);
-        let whose = CaseId { values: &self.newest, ..whose };
+        self.newest.extend_from_slice(id.values);
+        let id = CaseId { values: &self.newest, ..id };
         let steps = rows.steps.iter().copied();
-        self.cases.push(whose, path, steps, &rows.cells, None);
+        self.cases.push(id, path, steps, &rows.cells, None);
     }
 
-    /// Adds a path with the values in `whose`. `last_seen` may be later than its last event if
+    /// Adds a path with the values in `id`. `last_seen` may be later than its last event if
     /// repeats were merged.
-    pub(crate) fn add_path(
-        &mut self,
-        whose: CaseId<'_>,
-        path: u32,
-        rows: &CaseRows,
-        last_seen: i64,
-    ) {
+    pub(crate) fn add_path(&mut self, id: CaseId<'_>, path: u32, rows: &CaseRows, last_seen: i64) {
         let steps = rows.steps.iter().copied();
-        self.cases.push(whose, path, steps, &rows.cells, Some(last_seen));
+        self.cases.push(id, path, steps, &rows.cells, Some(last_seen));
     }
 
     /// Returns the log, with its cases sorted by name.
@@ -217,7 +211,7 @@ impl LogBuilder {
             }
             values.for_each(|later| rows.set(later.column as usize, later.value));
 
-            let whose = CaseId {
+            let id = CaseId {
                 identifier: "",
                 name: &name,
                 key: 0,
@@ -225,7 +219,7 @@ impl LogBuilder {
                 ending: Ending::Unknown,
                 values: &[],
             };
-            self.add_rows(whose, 1, &rows);
+            self.add_rows(id, 1, &rows);
         }
     }
 }
@@ -266,7 +260,7 @@ impl Log {
             let events = 0..case.times.len();
             if !events.clone().any(|at| matches(case, at)) {
                 let steps = events.map(|at| row.step(at));
-                kept.cases.push(row.whose, row.path, steps, row.cells, Some(row.last_seen));
+                kept.cases.push(row.id, row.path, steps, row.cells, Some(row.last_seen));
             } else if !case.is_execution() {
                 rows.start(columns);
                 for at in events.filter(|at| !matches(case, *at)) {
@@ -276,8 +270,8 @@ impl Log {
                     rows.add(row.step(at));
                     rows.end_signal();
                 }
-                let values = &row.whose.values[columns..];
-                kept.add_rows(CaseId { values, ..row.whose }, row.path, &rows);
+                let values = &row.id.values[columns..];
+                kept.add_rows(CaseId { values, ..row.id }, row.path, &rows);
             }
         });
         kept.build()
@@ -308,7 +302,7 @@ impl Log {
                 }
             }
             let steps = rows.steps.iter().copied();
-            cases.push(row.whose, row.path, steps, &rows.cells, Some(row.last_seen));
+            cases.push(row.id, row.path, steps, &rows.cells, Some(row.last_seen));
         });
 
         let variables = self.variables.clone();
@@ -328,7 +322,7 @@ mod tests {
         rows.start(1);
         rows.set(0, log.value(coupon));
         rows.add(Step { activity: log.activity("order").expect("a free name"), time: 1, start: 1 });
-        let whose = CaseId {
+        let id = CaseId {
             identifier: "user",
             name,
             key,
@@ -336,7 +330,7 @@ mod tests {
             ending: Ending::Unknown,
             values: &[log.value(country)],
         };
-        log.add_rows(whose, 1, &rows);
+        log.add_rows(id, 1, &rows);
     }
 
     #[test]
@@ -352,7 +346,7 @@ mod tests {
         let mut found = Vec::new();
         log.each(|case| {
             let [coupon, country] = [0, 1].map(|at| values[case.value(0, at).own() as usize]);
-            found.push(format!("{} {coupon} {country}", case.whose.name));
+            found.push(format!("{} {coupon} {country}", case.id.name));
         });
         assert_eq!(found, ["bob SPRING NL", "cy  DE"]);
     }

@@ -43,7 +43,7 @@ struct Head {
 
 /// One case, borrowed from the columns.
 pub(super) struct Row<'a> {
-    pub whose: CaseId<'a>,
+    pub id: CaseId<'a>,
     pub path: u32,
     pub activities: &'a [Activity],
     pub times: &'a [i64],
@@ -108,7 +108,7 @@ impl Cases {
         let events = self.span(at, |head| head.events_end);
         let starts = if self.with_start { &self.starts } else { &self.times };
         Row {
-            whose: CaseId {
+            id: CaseId {
                 identifier: &self.identifiers[head.identifier as usize],
                 name: &self.names[self.span(at, |head| head.name_end)],
                 key: head.key,
@@ -128,7 +128,7 @@ impl Cases {
     /// Appends a case, unless it has no events.
     pub fn push(
         &mut self,
-        whose: CaseId<'_>,
+        id: CaseId<'_>,
         path: u32,
         steps: impl Iterator<Item = Step>,
         cells: &[EventValue],
@@ -151,14 +151,14 @@ impl Cases {
         }
 
         self.last_time = self.last_time.max(self.times.last().copied());
-        let known = self.identifiers.iter().position(|known| **known == *whose.identifier);
+        let known = self.identifiers.iter().position(|known| **known == *id.identifier);
         let identifier = known.unwrap_or_else(|| {
-            self.identifiers.push(whose.identifier.into());
+            self.identifiers.push(id.identifier.into());
             self.identifiers.len() - 1
         });
 
-        self.names.push_str(whose.name);
-        self.values.extend_from_slice(whose.values);
+        self.names.push_str(id.name);
+        self.values.extend_from_slice(id.values);
         self.values.resize((self.len() + 1) * self.variables, 0);
 
         self.cells.extend_from_slice(cells);
@@ -166,21 +166,21 @@ impl Cases {
         self.cells.resize(all, EventValue::default());
 
         self.heads.push(Head {
-            key: whose.key,
+            key: id.key,
             last_seen: last_seen.unwrap_or(self.times[self.events() - 1]),
             name_end: self.names.len(),
             events_end: self.events(),
             identifier: identifier as u32,
             path,
-            version: whose.version,
-            ending: whose.ending,
+            version: id.version,
+            ending: id.ending,
         });
     }
 
     fn copy(&mut self, from: &Cases, at: usize) {
         let row = from.row(at);
         self.push(
-            row.whose,
+            row.id,
             row.path,
             (0..row.times.len()).map(|at| row.step(at)),
             row.cells,

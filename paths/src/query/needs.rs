@@ -56,7 +56,7 @@ impl Query {
         let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
         let axes = self.pivot_axes().chain(split).filter_map(By::property);
         let steps = self.steps().flat_map(|step| step.where_.properties());
-        let channel = self.attribution.iter().flat_map(|asked| &asked.channel);
+        let channel = self.attribution.iter().flat_map(|options| &options.channel);
         axes.chain(steps)
             .chain(channel)
             .chain(self.where_.properties())
@@ -87,8 +87,7 @@ impl Query {
     }
 
     pub(crate) fn pivot_axes(&self) -> impl Iterator<Item = &By> {
-        let pivot = self.pivot.iter();
-        pivot.flat_map(|pivot| std::iter::once(&pivot.rows).chain(&pivot.columns))
+        self.pivot.iter().flat_map(|pivot| std::iter::once(&pivot.rows).chain(&pivot.columns))
     }
 
     /// All conditions on cases, including nested ones.

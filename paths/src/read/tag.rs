@@ -86,15 +86,15 @@ impl<'a> Tag<'a> {
         let mut values = [const { None }; N];
         // Skip the check for duplicate attributes, which takes quadratic time.
         for attribute in tag.attributes().with_checks(false) {
-            let wrong = |e: &dyn std::fmt::Display| {
+            let to_error = |e: &dyn std::fmt::Display| {
                 Error::new(self.line, format!("<{}> cannot be read: {e}", self.name()))
             };
-            let attribute = attribute.map_err(|e| wrong(&e))?;
+            let attribute = attribute.map_err(|e| to_error(&e))?;
             let name = attribute.key.local_name();
             if let Some(at) = names.iter().position(|wanted| *wanted == name.as_ref()) {
                 let value = attribute
                     .normalized_value(Implicit1_0)
-                    .map_err(|e| wrong(&format!("{:?}: {e}", attribute.value)))?;
+                    .map_err(|e| to_error(&format!("{:?}: {e}", attribute.value)))?;
                 values[at] = Some(value.into_owned());
             }
         }

@@ -85,7 +85,7 @@ fn events_have_their_own_attributes_and_those_of_their_trace() {
 }
 
 #[test]
-fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
+fn each_unnamed_trace_gets_a_distinct_case_name_that_is_stable_across_exports() {
     let trace = |name: &str, activity: &str| {
         format!(
             "<trace>{name}<event><string key=\"concept:name\" value=\"{activity}\"/></event><event/></trace>"
@@ -119,7 +119,7 @@ fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
 }
 
 #[test]
-fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
+fn invalid_or_truncated_xes_is_rejected_with_a_line_number() {
     let deep = format!("<log>\n{}", "<string key=\"a\" value=\"\">".repeat(300));
     let long = format!("<log>\n<trace>\n<!-- {}", "long ".repeat(4 << 20));
     let full = format!(

@@ -176,7 +176,7 @@ impl Measure {
 
     /// A path's newest value.
     pub fn of_path(&self, case: &Case<'_>) -> Amount {
-        let value = self.column.and_then(|column| case.whose.values.get(column));
+        let value = self.column.and_then(|column| case.id.values.get(column));
         self.amount(value.copied().unwrap_or_default())
     }
 

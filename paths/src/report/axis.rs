@@ -71,7 +71,7 @@ impl Axis {
             }
             Axis::First => activities[0],
             Axis::Last => activities[activities.len() - 1],
-            Axis::Version => case.whose.version,
+            Axis::Version => case.id.version,
             Axis::Property(reader) => reader.read(case, at),
             Axis::Time(calendar) => return calendar.period(case.times[at]),
             Axis::Begun(calendar) => return calendar.period(case.times[0]),
@@ -218,16 +218,16 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Shows the newest periods, or else the `most` newest versions or highest-ranked keys. One
+    /// Shows the newest periods, or else the `limit` newest versions or highest-ranked keys. One
     /// more entry holds the rest.
-    pub fn layout(self, scope: Scope<'_>, most: usize) -> Layout {
+    pub fn layout(self, scope: Scope<'_>, limit: usize) -> Layout {
         match self.axis.calendar() {
             Some(calendar) => Layout::of_periods(calendar, self.range, scope),
-            None => self.layout_of_keys(scope.log, most),
+            None => self.layout_of_keys(scope.log, limit),
         }
     }
 
-    fn layout_of_keys(self, log: &Log, most: usize) -> Layout {
+    fn layout_of_keys(self, log: &Log, limit: usize) -> Layout {
         let texts: Vec<&str> = match self.axis {
             Axis::Version => Vec::new(),
             Axis::Property(_) => log.values().collect(),
@@ -245,10 +245,10 @@ impl<'a> Tally<'a> {
 
         let mut codes: Vec<usize> =
             (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0).collect();
-        let others = codes.len().saturating_sub(most);
+        let others = codes.len().saturating_sub(limit);
         if others > 0 {
-            codes.select_nth_unstable_by_key(most, rank);
-            codes.truncate(most);
+            codes.select_nth_unstable_by_key(limit, rank);
+            codes.truncate(limit);
         }
         codes.sort_unstable_by_key(rank);
         if by_version {

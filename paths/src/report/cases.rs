@@ -26,7 +26,7 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;
     log.each(|case| {
-        if part.is_some_and(|(k, n)| fnv(case.whose.name) % n != k) {
+        if part.is_some_and(|(k, n)| fnv(case.id.name) % n != k) {
             return;
         }
 
@@ -109,10 +109,10 @@ fn fnv(name: &str) -> u32 {
 
 fn row(log: &Log, case: &Case<'_>) -> types::Case {
     let last = case.times.len() - 1;
-    let identifier = case.whose.identifier;
-    let vars = log.known(case.whose);
+    let identifier = case.id.identifier;
+    let vars = log.known(case.id);
     types::Case {
-        case: case.whose.name.to_owned(),
+        case: case.id.name.to_owned(),
         identifier: (!identifier.is_empty()).then(|| identifier.to_owned()),
         path: case.path,
         events: case.times.len() as u64,

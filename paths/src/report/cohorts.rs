@@ -31,20 +31,20 @@ pub(crate) struct Start {
 }
 
 impl Follower {
-    pub fn new(scope: Scope<'_>, asked: &Cohorts) -> Result<Follower, ReportError> {
-        if asked.period.recurs() || asked.periods > MAX_PERIODS {
+    pub fn new(scope: Scope<'_>, options: &Cohorts) -> Result<Follower, ReportError> {
+        if options.period.recurs() || options.periods > MAX_PERIODS {
             return Err(ReportError::Invalid(format!(
                 "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
             )));
         }
         let log = scope.log;
         let zone = scope.query.zone();
-        let start = Events::new(log, &asked.start.clone().unwrap_or_default());
+        let start = Events::new(log, &options.start.clone().unwrap_or_default());
         Ok(Follower {
-            calendar: Calendar::new(asked.period, &zone),
+            calendar: Calendar::new(options.period, &zone),
             start: start.selected(scope),
-            started: asked.started.resolve(&zone),
-            returns: asked.return_.as_ref().map(|step| Events::new(log, step)),
+            started: options.started.resolve(&zone),
+            returns: options.return_.as_ref().map(|step| Events::new(log, step)),
             goals: scope.goals(),
         })
     }
@@ -106,9 +106,9 @@ pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
 
 impl<'a> Table<'a> {
     pub fn new(scope: Scope<'a>) -> Result<Table<'a>, ReportError> {
-        let asked = scope.query.cohorts.clone().unwrap_or_default();
-        let follower = Follower::new(scope, &asked)?;
-        let width = asked.periods + 1;
+        let options = scope.query.cohorts.clone().unwrap_or_default();
+        let follower = Follower::new(scope, &options)?;
+        let width = options.periods + 1;
 
         let mut cohorts = BTreeMap::new();
         scope.each(|case| {
@@ -139,7 +139,7 @@ impl<'a> Table<'a> {
             }
         });
 
-        Ok(Table { scope, calendar: follower.calendar, unit: asked.period, width, cohorts })
+        Ok(Table { scope, calendar: follower.calendar, unit: options.period, width, cohorts })
     }
 
     /// How many of a cohort's periods are over.

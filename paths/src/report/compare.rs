@@ -42,17 +42,17 @@ struct Groups {
 impl Groups {
     fn new(
         scope: Scope<'_>,
-        asked: &Compare,
+        options: &Compare,
         goals: Option<&Goals>,
     ) -> Result<Groups, ReportError> {
         let log = scope.log;
-        if asked.group.is_empty() {
+        if options.group.is_empty() {
             let text = "`compare` needs conditions in `group`";
             return Err(ReportError::Filter(text));
         }
 
-        let group = filter::conditions(scope, &asked.group)?;
-        let with = filter::conditions(scope, &asked.with)?;
+        let group = filter::conditions(scope, &options.group)?;
+        let with = filter::conditions(scope, &options.with)?;
 
         let mut groups = Groups {
             cases: [0; 2],
@@ -127,10 +127,10 @@ impl Groups {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, ReportError> {
+pub(super) fn report(scope: Scope<'_>, options: &Compare) -> Result<Comparison, ReportError> {
     let log = scope.log;
     let goals = scope.goals();
-    let mut groups = Groups::new(scope, asked, goals.as_ref())?;
+    let mut groups = Groups::new(scope, options, goals.as_ref())?;
     let cases = groups.cases;
 
     let mut tests = Tests::default();
@@ -148,22 +148,22 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
     // Run one test per activity on the distribution of its successors, rather than one per pair.
     let mut following = vec![None; groups.having.len()];
     let mut left = vec![[0; 2]; groups.having.len()];
-    for of_one in groups.pairs.chunk_by(|a, b| a.from == b.from) {
-        let from = of_one[0].from as usize;
-        let times: Vec<Two> = of_one.iter().map(|pair| pair.times).collect();
+    for outgoing in groups.pairs.chunk_by(|a, b| a.from == b.from) {
+        let from = outgoing[0].from as usize;
+        let times: Vec<Two> = outgoing.iter().map(|pair| pair.times).collect();
         left[from] = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
         following[from] = tests.add(groups.having[from], || p_values::of_counts(&times));
     }
 
     let waiting: Vec<_> = groups.pairs.iter().map(|p| tests.times(&p.waits)).collect();
-    let judged = tests.judged();
+    let test_results = tests.judged();
 
     let took = medians(&mut groups.durations);
     let compared = |part: Two, cases: Two, test: Option<usize>| ComparedShare {
         cases: part,
         share: shares(part, cases),
-        p: judged.probability(test),
-        differs: judged.share_differs(test, part, cases),
+        p: test_results.probability(test),
+        differs: test_results.share_differs(test, part, cases),
     };
 
     let activities = (0..)
@@ -182,11 +182,11 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
             to: log.name(pair.to).to_owned(),
             times: pair.times,
             share: shares(pair.times, left[from]),
-            share_p: judged.probability(following[from]),
-            share_differs: judged.share_differs(following[from], pair.times, left[from]),
+            share_p: test_results.probability(following[from]),
+            share_differs: test_results.share_differs(following[from], pair.times, left[from]),
             median,
-            wait_p: judged.probability(waiting),
-            wait_differs: judged.time_differs(waiting, &median),
+            wait_p: test_results.probability(waiting),
+            wait_differs: test_results.time_differs(waiting, &median),
         };
         ComparedStep { cases: pair.cases, step }
     });
@@ -197,8 +197,8 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         least_cases: LEAST,
         duration: ComparedDuration {
             median: took,
-            p: judged.probability(duration),
-            differs: judged.time_differs(duration, &took),
+            p: test_results.probability(duration),
+            differs: test_results.time_differs(duration, &took),
         },
         goal: goals.is_some().then(|| compared(groups.converted, groups.rated, goal)),
         activities: activities.collect(),

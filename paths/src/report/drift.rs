@@ -46,15 +46,15 @@ struct Step {
     waits: [Vec<i64>; 2],
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
+pub(super) fn report(scope: Scope<'_>, options: &Drift) -> types::Drift {
     let log = scope.log;
     let days = |days: u32| i64::from(days.max(1)).saturating_mul(DAY);
     let (until, strays) = match scope.query.as_of {
         Some(_) => (scope.as_of, 0),
-        None => end(log, days(asked.days) / 2),
+        None => end(log, days(options.days) / 2),
     };
-    let since = until.saturating_sub(days(asked.days));
-    let before = since.saturating_sub(days(asked.before));
+    let since = until.saturating_sub(days(options.days));
+    let before = since.saturating_sub(days(options.before));
     let periods = Periods { before, since, until };
 
     let mut steps = steps(log, periods);
@@ -64,20 +64,20 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     let mut too_few = Vec::new();
     let mut tests = Tests::default();
     let mut following = Vec::new();
-    for of_one in steps.chunk_by(|a, b| a.from == b.from) {
-        let times: Vec<Two> = of_one.iter().map(|step| step.times).collect();
+    for outgoing in steps.chunk_by(|a, b| a.from == b.from) {
+        let times: Vec<Two> = outgoing.iter().map(|step| step.times).collect();
         let all = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
         let test = tests.add(all, || p_values::of_counts(&times));
         if test.is_none() {
-            too_few.push(log.name(of_one[0].from).to_owned());
+            too_few.push(log.name(outgoing[0].from).to_owned());
         }
-        following.extend(of_one.iter().map(|_| (test, all)));
+        following.extend(outgoing.iter().map(|_| (test, all)));
     }
 
     let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
     let stalling: Vec<_> =
         stalls.iter().map(|(_, stall)| tests.shares(stall.stalled, stall.due)).collect();
-    let judged = tests.judged();
+    let test_results = tests.judged();
 
     let follows: Vec<StepDifference> = steps
         .iter_mut()
@@ -89,11 +89,11 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
                 to: log.name(step.to).to_owned(),
                 times: step.times,
                 share: shares(step.times, all),
-                share_p: judged.probability(test),
-                share_differs: judged.share_differs(test, step.times, all),
+                share_p: test_results.probability(test),
+                share_differs: test_results.share_differs(test, step.times, all),
                 median,
-                wait_p: judged.probability(waiting),
-                wait_differs: judged.time_differs(waiting, &median),
+                wait_p: test_results.probability(waiting),
+                wait_differs: test_results.time_differs(waiting, &median),
             }
         })
         .collect();
@@ -107,8 +107,8 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
             due: stall.due,
             stalled: stall.stalled,
             share: shares(stall.stalled, stall.due),
-            p: judged.probability(test),
-            differs: judged.share_differs(test, stall.stalled, stall.due),
+            p: test_results.probability(test),
+            differs: test_results.share_differs(test, stall.stalled, stall.due),
         })
         .collect();
 
@@ -124,7 +124,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
         stalls,
         steps: Some(totals),
         least_steps: LEAST,
-        tests: Some(judged.tests() as u64),
+        tests: Some(test_results.tests() as u64),
         too_few_steps: Some(too_few),
         ignored_events: Some(strays as u64),
     }
@@ -156,11 +156,12 @@ fn end(log: &Log, gap: i64) -> (i64, usize) {
 /// usual time.
 fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
     let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
-    for of_one in steps.chunk_by(|a, b| a.from == b.from) {
-        let mut waits: Vec<i64> = of_one.iter().flat_map(|step| &step.waits[0]).copied().collect();
+    for outgoing in steps.chunk_by(|a, b| a.from == b.from) {
+        let mut waits: Vec<i64> =
+            outgoing.iter().flat_map(|step| &step.waits[0]).copied().collect();
         if waits.len() as u64 >= LEAST {
             let rank = (waits.len() * 95).div_ceil(100) - 1;
-            stalls[of_one[0].from as usize] = Some(Stall {
+            stalls[outgoing[0].from as usize] = Some(Stall {
                 usual: *waits.select_nth_unstable(rank).1,
                 due: [0; 2],
                 stalled: [0; 2],

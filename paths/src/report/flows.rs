@@ -101,13 +101,13 @@ pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
 }
 
 /// Visits each case that contains the activity `name`, with the position of its first occurrence.
-fn each_with(log: &Log, name: &str, mut look: impl FnMut(&[Activity], usize)) {
+fn each_with(log: &Log, name: &str, mut visit: impl FnMut(&[Activity], usize)) {
     let Some(anchor) = log.number(name) else {
         return;
     };
     log.each(|case| {
         if let Some(at) = case.activities.iter().position(|a| *a == anchor) {
-            look(case.activities, at);
+            visit(case.activities, at);
         }
     });
 }

@@ -54,32 +54,35 @@ impl Counts {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funnel>, ReportError> {
-    let modes = match asked.mode {
+pub(super) fn report(
+    scope: Scope<'_>,
+    options: &Funnel,
+) -> Result<Vec<types::Funnel>, ReportError> {
+    let modes = match options.mode {
         Some(mode) => vec![mode],
-        None if asked.has_window() => {
+        None if options.has_window() => {
             vec![FunnelMode::Loose, FunnelMode::Window, FunnelMode::Strict]
         }
         None => vec![FunnelMode::Loose, FunnelMode::Strict],
     };
-    modes.into_iter().map(|mode| in_mode(scope, asked, mode)).collect()
+    modes.into_iter().map(|mode| in_mode(scope, options, mode)).collect()
 }
 
 /// Whether the report includes `in_progress`. Queries without these options omit it, for backward
 /// compatibility.
-pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
-    let is_split = asked.by.is_some() || asked.over.is_some();
+pub(super) fn shows_progress(scope: Scope<'_>, options: &Funnel) -> bool {
+    let is_split = options.by.is_some() || options.over.is_some();
     scope.query.as_of.is_some()
         || scope.query.ends.is_some()
-        || asked.mode.is_some()
+        || options.mode.is_some()
         || is_split
-        || !asked.step_windows_s.is_empty()
+        || !options.step_windows_s.is_empty()
 }
 
 /// For each step, the cases that stopped there but are still within the window.
-pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, ReportError> {
-    let mut walker = Walker::new(scope, asked, FunnelMode::Window)?;
-    let mut counts = vec![0; asked.steps.len()];
+pub(super) fn in_progress(scope: Scope<'_>, options: &Funnel) -> Result<Vec<u64>, ReportError> {
+    let mut walker = Walker::new(scope, options, FunnelMode::Window)?;
+    let mut counts = vec![0; options.steps.len()];
     scope.each(|case| {
         let depth = walker.walk(case, |_| true).len();
         if walker.is_in_progress(case) {
@@ -91,14 +94,14 @@ pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, 
 
 /// Counts the cases whose `by` property was set only after the first step. They inflate their
 /// group's conversion rate, because cases that dropped off earlier never joined the group.
-pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, ReportError> {
+pub(super) fn grouped_late(scope: Scope<'_>, options: &Funnel) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
-    let axis = asked.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
+    let axis = options.by.as_ref().map(|by| Axis::new(scope, by, &zone, query::Counts::Events));
     let Some(axis @ Axis::Property(Reader::Own(_) | Reader::Latest(_))) = axis else {
         return Ok(0);
     };
-    let mode = asked.mode.unwrap_or(FunnelMode::Loose);
-    let mut walker = Walker::new(scope, asked, mode)?;
+    let mode = options.mode.unwrap_or(FunnelMode::Loose);
+    let mut walker = Walker::new(scope, options, mode)?;
     let mut count = 0;
     scope.each(|case| {
         if walker.entries(case).all(|at| axis.code(case, at) != 0) {
@@ -106,33 +109,34 @@ pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, Repo
         }
         let places = walker.walk(case, |_| true);
         let starts_unknown = places.first().is_some_and(|at| axis.code(case, *at) == 0);
-        count += u64::from(starts_unknown && axis.code_of_steps(case, places, asked.split_at) != 0);
+        count +=
+            u64::from(starts_unknown && axis.code_of_steps(case, places, options.split_at) != 0);
     });
     Ok(count)
 }
 
 fn in_mode(
     scope: Scope<'_>,
-    asked: &Funnel,
+    options: &Funnel,
     mode: FunnelMode,
 ) -> Result<types::Funnel, ReportError> {
-    let mut walker = Walker::new(scope, asked, mode)?;
+    let mut walker = Walker::new(scope, options, mode)?;
     let zone = scope.query.zone();
-    let axes = [asked.by.clone(), asked.over.map(By::Time)];
+    let axes = [options.by.clone(), options.over.map(By::Time)];
     let [by, over] =
         axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
 
     let with_progress = match mode {
-        FunnelMode::Window => shows_progress(scope, asked),
+        FunnelMode::Window => shows_progress(scope, options),
         FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
     };
-    let empty = Counts::new(asked.steps.len(), with_progress);
+    let empty = Counts::new(options.steps.len(), with_progress);
     let mut total = empty.clone();
     let mut durations = Vec::new();
     let grouping = by.as_ref().filter(|axis| !axis.is_event_time());
     let mut overall = Vec::new();
     // For each step, the times since the previous step and since the first.
-    let mut waits = vec![[Vec::new(), Vec::new()]; asked.steps.len()];
+    let mut waits = vec![[Vec::new(), Vec::new()]; options.steps.len()];
 
     scope.each(|case| {
         let places = walker.walk(case, |_| true);
@@ -145,11 +149,11 @@ fn in_mode(
             from_first.push(case.times[two[1]] - case.times[first]);
         }
         let step = places.len() - 1;
-        if asked.histogram.is_some() && places.len() == asked.steps.len() {
+        if options.histogram.is_some() && places.len() == options.steps.len() {
             durations.push(case.times[places[step]] - case.times[first]);
         }
 
-        let group = grouping.map(|axis| axis.code_of_steps(case, places, asked.split_at));
+        let group = grouping.map(|axis| axis.code_of_steps(case, places, options.split_at));
         let is_in_progress = with_progress && walker.is_in_progress(case);
         total.add(step, is_in_progress);
         overall.extend(group.map(|code| (code, step, is_in_progress)));
@@ -159,16 +163,16 @@ fn in_mode(
         mode,
         window_s: walker.window().map(|window| seconds(window.into())),
         cases: scope.cases(),
-        steps: rows(asked, &total, waits),
+        steps: rows(options, &total, waits),
         groups: None,
         periods: None,
-        time_to_convert: match &asked.histogram {
+        time_to_convert: match &options.histogram {
             Some(bins) => histogram::report(bins, &mut durations)?,
             None => None,
         },
     };
 
-    let mut splitter = Splitter { scope, walker, split_at: asked.split_at, empty, overall };
+    let mut splitter = Splitter { scope, walker, split_at: options.split_at, empty, overall };
     let over = over.map(|axis| splitter.side(axis, None));
     let by = by.map(|axis| splitter.side(axis, over.as_ref()));
     found.periods = over.as_ref().map(|over| describe(over, &splitter.count(&[over])));
@@ -185,14 +189,14 @@ fn in_mode(
     Ok(found)
 }
 
-fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
+fn rows(options: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
     let reached = counts.reached();
     let rows = waits.into_iter().enumerate().map(|(at, waits)| {
         let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
         let has_next = at + 1 < reached.len();
         let in_progress = counts.in_progress.as_ref();
         FunnelStep {
-            step: asked.steps[at].names().to_vec(),
+            step: options.steps[at].names().to_vec(),
             reached: reached[at],
             rate_from_first: share(reached[at], reached[0]),
             rate_from_prev: at

@@ -4,7 +4,8 @@
 //! ```
 //! use sojourn_paths::{LogBuilder, Query, report};
 //!
-//! let reports = report::make("summary,dfg", &LogBuilder::default().build(), &Query::default())?;
+//! let log = LogBuilder::default().build();
+//! let reports = report::compute("summary,dfg", &log, &Query::default())?;
 //! assert_eq!(report::key::SUMMARY.read(&reports)?.cases, 0);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn probabilities_are_those_of_the_tables() {
+    fn p_values_match_statistical_tables() {
         // Critical values of the chi-square distribution at the 5% level.
         for (degrees, value) in [
             (1, 3.841),
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_differ_or_may_be_chance() {
+    fn the_g_test_separates_different_shares_from_noise() {
         // G = 2 (20 ln(20/15) + 30 ln(30/35) + 10 ln(10/15) + 40 ln(40/35)) = 4.8313
         near(of_counts(&[[20, 10], [30, 40]]), 0.02795);
         near(of_counts(&[[20, 20], [30, 30], [0, 0]]), 1.0);
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn times_differ_or_may_be_chance() {
+    fn the_kolmogorov_smirnov_test_separates_different_durations_from_noise() {
         let a: Vec<i64> = (0..100).collect();
         let b: Vec<i64> = (20..120).collect();
         // The distributions differ by D = 0.2, which scales to (7.0711 + 0.12 + 0.0156) * 0.2 =
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_tests_some_are_small_by_chance() {
+    fn the_holm_correction_discounts_small_p_values_among_many_tests() {
         let tests = [0.001, 0.2, 0.004, 0.0051];
         assert_eq!(holm(&tests, 0.01), [true, false, false, false]);
         assert_eq!(holm(&[0.001, 0.2, 0.0033, 0.0049], 0.01), [true, false, true, true]);

@@ -232,15 +232,15 @@ impl Grid {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, ReportError> {
-    let zone = asked.time_zone.clone().unwrap_or_else(|| scope.query.zone());
+pub(super) fn report(scope: Scope<'_>, options: &Pivot) -> Result<types::Pivot, ReportError> {
+    let zone = options.time_zone.clone().unwrap_or_else(|| scope.query.zone());
     let counting = scope.query.pivot_counting();
     let axis = |by| Axis::new(scope, by, &zone, counting.counts);
-    let row_axis = axis(&asked.rows);
-    let column_axis = asked.columns.as_ref().map(axis);
+    let row_axis = axis(&options.rows);
+    let column_axis = options.columns.as_ref().map(axis);
     let counter = Counter::new(scope, counting)?;
 
-    let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, asked.rank.as_ref(), most);
+    let lay_out = |axis: &Axis, most| layout(scope, &counter, axis, options.rank.as_ref(), most);
     let rows = lay_out(&row_axis, MAX_ROWS)?;
     let columns = column_axis
         .as_ref()
@@ -251,7 +251,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, Re
     let width = columns.entries.len();
 
     let varies = row_axis.is_per_event() || column_axis.as_ref().is_some_and(Axis::is_per_event);
-    let timings = asked.timings.unwrap_or(true);
+    let timings = options.timings.unwrap_or(true);
     let place = |case: &Case<'_>, at: usize| {
         let column = column_axis.as_ref().map(|axis| columns.place(axis.code(case, at)));
         (rows.place(row_axis.code(case, at)), column.unwrap_or(width))
@@ -274,7 +274,7 @@ fn layout(
     counter: &Counter,
     axis: &Axis,
     rank: Option<&Rank>,
-    most: usize,
+    limit: usize,
 ) -> Result<Layout, ReportError> {
     let mut tally = Tally::new(axis);
     let mut number = 0;
@@ -304,7 +304,7 @@ fn layout(
             .map(|size| size.map_or(-1, |size| (size.abs() * 1e6) as i128));
         tally.scores = codes.iter().copied().zip(scores).collect();
     }
-    Ok(tally.layout(scope, most))
+    Ok(tally.layout(scope, limit))
 }
 
 fn size(cell: PivotCell, metric: Metric) -> Option<f64> {

@@ -127,7 +127,7 @@ impl<'a> Scope<'a> {
 /// A hash that identifies a case across filtered copies of its log.
 pub(super) fn identity(case: &Case<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (case.whose.name, case.whose.key, case.path).hash(&mut hasher);
+    (case.id.name, case.id.key, case.path).hash(&mut hasher);
     hasher.finish()
 }
 
@@ -146,7 +146,7 @@ impl Goals {
     pub fn is_at(&self, case: &Case<'_>, event: usize) -> bool {
         let is_last = || !case.activities[event + 1..].iter().any(|later| self.contains(*later));
         self.contains(case.activities[event])
-            && match case.whose.ending {
+            && match case.id.ending {
                 Ending::Unknown => true,
                 ending => !self.of_journey || ending == Ending::Converted && is_last(),
             }
@@ -176,7 +176,7 @@ impl Exits {
     pub fn time(&self, case: &Case<'_>) -> Option<i64> {
         let is_end = |at: &usize| self.at[case.activities[*at] as usize];
         let last = case.times.len() - 1;
-        let end = match (self.of_journey, case.whose.ending) {
+        let end = match (self.of_journey, case.id.ending) {
             (false, _) | (_, Ending::Unknown) => Some(last).filter(is_end),
             (true, Ending::InProgress) => return None,
             // With the query's `details`, events such as `(action failed)` can follow the end

@@ -73,9 +73,9 @@ fn stages<'a>(
     };
     let mut expressions = Vec::new();
     for (stage, expression) in rules {
-        let wrong =
+        let to_error =
             |why: regex::Error| ReportError::Stage { stage: stage.clone(), why: why.to_string() };
-        let built = RegexBuilder::new(expression).size_limit(LARGEST).build().map_err(wrong)?;
+        let built = RegexBuilder::new(expression).size_limit(LARGEST).build().map_err(to_error)?;
         expressions.push((built, place(stage)));
     }
     let other = place(OTHER);

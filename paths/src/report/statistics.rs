@@ -123,7 +123,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn quantiles_are_those_of_both_definitions() {
+    fn interpolated_and_nearest_rank_quantiles_match_the_textbook() {
         // The waits from "check ticket" to "decide" in the textbook example.
         let mut waits = [1_800, 7_440, 79_920, 178_680, 245_280, 578_640].map(|s| s * 1_000_000);
         let found = json!(statistics(&mut waits));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn selecting_ranks_gives_the_same_as_sorting() {
+    fn quantiles_found_by_selection_match_those_found_by_sorting() {
         for n in 0..300_i64 {
             let mut waits: Vec<i64> = (0..n).map(|at| at * 7_919 % 1_009).collect();
             assert_eq!(timings(&mut waits.clone()), statistics(&mut waits), "{n}");
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn sums_beyond_what_a_double_counts_keep_their_digits() {
+    fn very_large_sums_and_shares_are_formatted_without_float_noise() {
         assert_eq!(json!(seconds(9_749_001_412_691_000)).to_string(), "9749001412.691");
         assert_eq!(json!(seconds(-1)).to_string(), "-1e-6");
         assert_eq!(json!(share(1, 3)).to_string(), "0.333333");

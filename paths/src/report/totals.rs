@@ -76,11 +76,11 @@ pub(super) struct Customers {
 impl Customers {
     /// The number of the next case's customer.
     pub fn number(&mut self, case: &Case<'_>) -> u32 {
-        if self.key != Some(case.whose.key) || self.name != case.whose.name {
+        if self.key != Some(case.id.key) || self.name != case.id.name {
             self.count += 1;
-            self.key = Some(case.whose.key);
+            self.key = Some(case.id.key);
             self.name.clear();
-            self.name.push_str(case.whose.name);
+            self.name.push_str(case.id.name);
         }
         self.count
     }

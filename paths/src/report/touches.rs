@@ -39,7 +39,7 @@ enum Source {
 
 impl Channels {
     /// `None` if the query has no goals.
-    pub fn new(scope: Scope<'_>, asked: &Attribution) -> Result<Option<Channels>, ReportError> {
+    pub fn new(scope: Scope<'_>, options: &Attribution) -> Result<Option<Channels>, ReportError> {
         let Scope { log, query, .. } = scope;
         let Some(goals) = scope.goals() else {
             return Ok(None);
@@ -60,9 +60,9 @@ impl Channels {
             measure: Measure::new(scope, None)?,
             eligible: Test::All(lasting.collect()),
             period: query.during.resolve(&query.zone()),
-            window: asked.window_s.map_or(i64::MAX, |s| (s * 1e6) as i64),
-            is_touch: matching_or_all(log, &asked.channels),
-            source: asked.channel.as_ref().map_or(Source::Activity, source),
+            window: options.window_s.map_or(i64::MAX, |s| (s * 1e6) as i64),
+            is_touch: matching_or_all(log, &options.channels),
+            source: options.channel.as_ref().map_or(Source::Activity, source),
         }))
     }
 
@@ -216,7 +216,7 @@ pub(super) fn report(
 
     let mut found = touches.attribute();
     found.paths = paths;
-    if scope.query.attribution.iter().any(|asked| asked.count_cases) {
+    if scope.query.attribution.iter().any(|options| options.count_cases) {
         let all = found.cases.get_or_insert_default();
         for ((model, channel), count) in cases {
             all.entry(model.to_owned()).or_default().insert(channel.to_owned(), count);

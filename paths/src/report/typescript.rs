@@ -100,7 +100,7 @@ fn array(schema: &Value) -> String {
 }
 
 #[test]
-fn the_console_has_the_current_types() {
+fn the_generated_typescript_types_are_up_to_date() {
     let schema = schema();
     let mut expected = format!(
         "// Generated from paths/src/report/types. Do not edit; regenerate with:\n// {REGENERATE}\n"

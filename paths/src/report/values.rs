@@ -40,7 +40,7 @@ impl Reader {
             Reader::Unknown => 0,
             Reader::Own(column) => case.value(event, column).own(),
             Reader::Latest(column) => case.value(event, column).latest(),
-            Reader::Newest(column) => case.whose.values.get(column).copied().unwrap_or_default(),
+            Reader::Newest(column) => case.id.values.get(column).copied().unwrap_or_default(),
         }
     }
 }

@@ -8,8 +8,8 @@ use crate::calendar::Calendar;
 use crate::query::Volume;
 use std::ops::Range;
 
-pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, ReportError> {
-    let periods = periods(scope, asked)?;
+pub(super) fn report(scope: Scope<'_>, options: &Volume) -> Result<types::Volume, ReportError> {
+    let periods = periods(scope, options)?;
 
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
     let mut bounds: Vec<i64> =
@@ -51,21 +51,21 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, 
 /// A time range, with its key if it is a calendar period.
 type Period = (Option<String>, Range<i64>);
 
-fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<Period>, ReportError> {
-    if asked.period.recurs() || asked.periods.max(asked.ranges.len()) > MAX_PERIODS {
+fn periods(scope: Scope<'_>, options: &Volume) -> Result<Vec<Period>, ReportError> {
+    if options.period.recurs() || options.periods.max(options.ranges.len()) > MAX_PERIODS {
         return Err(ReportError::Invalid(format!(
             "volume: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods` or \
              `ranges`"
         )));
     }
     let zone = scope.query.zone();
-    if !asked.ranges.is_empty() {
-        let ranges = asked.ranges.iter().map(|span| span.resolve(&zone));
+    if !options.ranges.is_empty() {
+        let ranges = options.ranges.iter().map(|span| span.resolve(&zone));
         return Ok(ranges.map(|range| (None, range)).collect());
     }
-    let calendar = Calendar::new(asked.period, &zone);
+    let calendar = Calendar::new(options.period, &zone);
     let end = calendar.period(scope.as_of.min(scope.query.during.resolve(&zone).end - 1)) + 1;
-    let periods = (end - asked.periods as i64..end).map(|period| {
+    let periods = (end - options.periods as i64..end).map(|period| {
         let range = calendar.start(period)..calendar.start(period + 1);
         (Some(calendar.key(period)), range)
     });

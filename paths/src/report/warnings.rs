@@ -71,8 +71,8 @@ pub(super) fn report(
         }
     }
 
-    if let Some(asked) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
-        let count = funnel::grouped_late(parts.scope("funnel")?, asked)?;
+    if let Some(options) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
+        let count = funnel::grouped_late(parts.scope("funnel")?, options)?;
         if count > 0 {
             let message = format!(
                 "{} no group until after the first step; paths that dropped off sooner are in no group, so the groups' \
@@ -85,11 +85,11 @@ pub(super) fn report(
 
     // Skip the following warnings for `all`, whose `incomplete` report gives the same information.
     let is_named = |name: &str| !all && names.contains(&name);
-    let timed = query.funnel.as_ref().filter(|asked| asked.has_window());
-    if let Some(asked) =
-        timed.filter(|asked| is_named("funnel") && !funnel::shows_progress(parts.whole(), asked))
+    let timed = query.funnel.as_ref().filter(|options| options.has_window());
+    if let Some(options) = timed
+        .filter(|options| is_named("funnel") && !funnel::shows_progress(parts.whole(), options))
     {
-        let count: u64 = funnel::in_progress(parts.scope("funnel")?, asked)?.iter().sum();
+        let count: u64 = funnel::in_progress(parts.scope("funnel")?, options)?.iter().sum();
         if count > 0 {
             let message = format!(
                 "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
@@ -115,11 +115,11 @@ pub(super) fn report(
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
 pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
-    let timed = scope.query.funnel.as_ref().filter(|asked| asked.has_window());
+    let timed = scope.query.funnel.as_ref().filter(|options| options.has_window());
     Ok(Incomplete {
         as_of: instant(scope.as_of).filter(|_| scope.cases() > 0),
         cohorts: cohorts::Table::new(scope)?.incomplete(),
-        funnel: timed.map(|asked| funnel::in_progress(scope, asked)).transpose()?,
+        funnel: timed.map(|options| funnel::in_progress(scope, options)).transpose()?,
     })
 }
 
@@ -171,8 +171,8 @@ fn activities(log: &Log, query: &Query) -> Vec<Warning> {
         Some(warning.about(name, in_filter))
     });
 
-    let channels = query.attribution.iter().flat_map(|asked| &asked.channels);
-    let counted = query.pivot.iter().flat_map(|asked| &asked.activities);
+    let channels = query.attribution.iter().flat_map(|options| &options.channels);
+    let counted = query.pivot.iter().flat_map(|options| &options.activities);
     let unmatched = query
         .hide
         .iter()

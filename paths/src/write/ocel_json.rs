@@ -27,8 +27,7 @@ impl<W: Write> OcelJson<W> {
         };
         let objects = declared(&outline.object_type, &outline.of_cases);
         write!(out, "{{\"objectTypes\":[{objects}],\n\"eventTypes\":[")?;
-        let events = outline.events.iter();
-        list(&mut out, events.map(|(name, kinds)| declared(name, kinds)))?;
+        list(&mut out, outline.events.iter().map(|(name, kinds)| declared(name, kinds)))?;
         write!(out, "],\n\"objects\":[")?;
         let objects = outline.cases.iter().map(|case| {
             let attributes: Vec<Json> = case

@@ -36,11 +36,11 @@ fn time(text: &str) -> Option<String> {
 
 /// Replaces the characters that XML forbids with U+FFFD.
 pub(super) fn for_xml(text: &str) -> Cow<'_, str> {
-    let wrong = |c: char| {
+    let to_error = |c: char| {
         c < ' ' && !matches!(c, '\t' | '\n' | '\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
     };
-    if text.contains(wrong) {
-        Cow::Owned(text.replace(wrong, "\u{fffd}"))
+    if text.contains(to_error) {
+        Cow::Owned(text.replace(to_error, "\u{fffd}"))
     } else {
         Cow::Borrowed(text)
     }

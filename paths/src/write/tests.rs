@@ -93,7 +93,7 @@ fn read_ocel(log: &str) -> Vec<Event> {
 
 proptest! {
     #[test]
-    fn xes_is_read_again_as_the_same_events(events in events()) {
+    fn events_round_trip_through_xes(events in events()) {
         let text = written(&events, Outline::new(Format::Xes));
         let mut log = Xes::new(text.as_bytes());
         let next = || log.next_event().expect("it is XES").map(again);
@@ -102,7 +102,7 @@ proptest! {
     }
 
     #[test]
-    fn ocel_is_read_again_as_the_same_events(events in events()) {
+    fn events_round_trip_through_ocel(events in events()) {
         // Object attributes are written, but the reader ignores them.
         let expected: Vec<Event> = events.iter().cloned().map(|mut event| {
             event.case = event.case.map(|case| Arc::new(Case::new(case.name.text.clone())));
@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn values_that_are_not_what_their_kind_says_are_texts() {
+fn values_invalid_for_their_type_are_written_as_text() {
     let odd = [
         (Kind::Int, "1.5", "<string key=\"k\" value=\"1.5\"/>"),
         (Kind::Int, " +07", "<int key=\"k\" value=\"7\"/>"),
@@ -153,7 +153,7 @@ fn an_event_of_several_objects_is_written_once() {
 }
 
 #[test]
-fn what_the_outline_has_not_seen_is_refused() {
+fn writing_an_event_that_the_first_pass_did_not_declare_fails() {
     let case = Arc::new(Case::new("1"));
     let event = Event::new(case, "A", "2026-01-01T00:00:00Z");
     let more = event.clone().with(Attribute::new("amount", Kind::Int, "7"));
@@ -168,7 +168,7 @@ fn what_the_outline_has_not_seen_is_refused() {
 }
 
 #[test]
-fn a_table_has_texts_that_a_spreadsheet_does_not_run() {
+fn csv_output_escapes_spreadsheet_formulas() {
     let cells = [
         ("=1+1", r#""=""=1+1""""#),
         ("=\"a\"", r#""=""=""""a""""""""#),

@@ -48,7 +48,7 @@ fn shop(mut seed: u64) -> Log {
         }
 
         let name = &customer.to_string();
-        let whose = CaseId {
+        let id = CaseId {
             identifier: "id",
             name,
             key: customer as u64,
@@ -56,7 +56,7 @@ fn shop(mut seed: u64) -> Log {
             ending: Default::default(),
             values: &[log.value(name), log.value(["", "NL", "BE"][below(3)])],
         };
-        log.add_rows(whose, 1, &rows);
+        log.add_rows(id, 1, &rows);
     }
     log.build()
 }
@@ -270,7 +270,7 @@ fn check(name: &str, figures: fn(&Value, &Value) -> Figures, configs: Value) {
 }
 
 #[test]
-fn pivot_cells_select_their_cases() {
+fn drilling_into_a_pivot_cell_selects_the_cases_it_counted() {
     let during = json!({ "from": "2026-01-20", "to": "2026-03-01" });
     let after = json!({ "event": "visit", "window_s": 900_000, "at": during });
     let configs = json!([
@@ -301,7 +301,7 @@ fn a_pivot_cell_counts_the_customers_that_it_selects() {
 }
 
 #[test]
-fn funnel_groups_and_bins_select_their_cases() {
+fn drilling_into_a_funnel_group_or_bin_selects_the_cases_it_counted() {
     let large = json!({ "is": "paid", "where": { "event.amount": { "min": 100 } } });
     let mut configs = json!([
         { "funnel": { "steps": ["visit", large], "mode": "loose", "by": "event.source" } },
@@ -318,7 +318,7 @@ fn funnel_groups_and_bins_select_their_cases() {
 }
 
 #[test]
-fn cohort_cells_select_their_cases() {
+fn drilling_into_a_cohort_cell_selects_the_cases_it_counted() {
     let again = json!({ "is": "paid", "where": { "event.amount": { "min": 0 } } });
     let configs = json!([
         { "cohorts": { "periods": 2 } },
@@ -329,7 +329,7 @@ fn cohort_cells_select_their_cases() {
 }
 
 #[test]
-fn channels_select_their_conversions() {
+fn drilling_into_a_channel_selects_the_conversions_credited_to_it() {
     let during = json!({ "from": "2026-02-01", "to": "2026-03-15" });
     let configs = json!([
         { "attribution": { "window_s": 900_000 }, "during": during },
@@ -340,7 +340,7 @@ fn channels_select_their_conversions() {
 }
 
 #[test]
-fn paths_in_progress_select_their_cases() {
+fn drilling_into_an_in_progress_count_selects_the_cases_it_counted() {
     let configs = json!([{}, { "hide": "shipped" }, { "where": { "event.source": "ads" } }]);
     check("in_progress", in_progress, configs.clone());
     check("dropoff", dropoff, configs);

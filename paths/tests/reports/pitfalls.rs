@@ -59,7 +59,7 @@ fn shop(days_with_payments: i64) -> Vec<(i64, &'static str, i64)> {
 }
 
 #[test]
-fn drift_notices_a_step_that_stops_despite_a_stray_event() {
+fn drift_detects_a_step_that_no_longer_occurs_despite_a_stray_event() {
     let drift =
         |events: Vec<(i64, &'static str, i64)>| make("drift", &log(events), json!({ "drift": {} }));
     let steady = drift(shop(35));
@@ -118,7 +118,7 @@ fn the_remainder_of_an_axis_selects_its_own_paths() {
 }
 
 #[test]
-fn unfinished_funnels_and_cohorts_are_reported_beside_the_basic_forms() {
+fn incomplete_funnels_and_cohorts_are_flagged_without_changing_the_basic_reports() {
     let log =
         log([(1, "asked", 0), (2, "asked", 40 * DAY), (3, "asked", DAY), (3, "paid", 2 * DAY)]);
     let config = json!({ "funnel": { "steps": ["asked", "paid"], "window_s": 31 * DAY } });

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sojourn_paths::report;
 
 #[test]
-fn true_matches_one_and_the_empty_text_a_missing_value() {
+fn a_true_condition_matches_1_and_an_empty_string_matches_a_missing_value() {
     let log = log(
         "ann paid 01-01 amount=1\nann paid 01-02 amount=true\nann paid 01-03 amount=0\nann paid 01-04",
     );
@@ -17,7 +17,7 @@ fn true_matches_one_and_the_empty_text_a_missing_value() {
 }
 
 #[test]
-fn events_use_the_value_of_their_time_and_paths_the_newest() {
+fn event_counts_read_a_variable_at_event_time_and_path_counts_read_its_latest_value() {
     let log = log("
         ann visit 01-01 source=ads
         ann paid 01-02
@@ -33,7 +33,7 @@ fn events_use_the_value_of_their_time_and_paths_the_newest() {
 }
 
 #[test]
-fn merging_repeats_only_shapes_paths() {
+fn merging_repeats_changes_path_shapes_but_not_event_metrics() {
     let log = log("
         ann paid 01-01 amount=20
         ann paid 01-08 amount=30
@@ -49,7 +49,7 @@ fn merging_repeats_only_shapes_paths() {
 }
 
 #[test]
-fn conditions_see_merged_shapes_and_every_event() {
+fn path_filters_see_merged_repeats_while_property_filters_see_every_event() {
     let log = log("
         ann visit 01-01
         ann paid 01-30 amount=20

@@ -31,7 +31,7 @@ fn a_customer_counts_in_each_period_in_which_they_entered_a_funnel() {
 }
 
 #[test]
-fn conditions_negate_search_and_tell_long_numbers_apart() {
+fn conditions_support_not_and_contains_and_compare_long_integers_exactly() {
     let log = log("
         ann paid 01-01 source=Newsletter
         ann paid 01-02 source=9007199254740992
@@ -51,7 +51,7 @@ fn conditions_negate_search_and_tell_long_numbers_apart() {
 }
 
 #[test]
-fn an_excluded_event_leaves_no_trace() {
+fn an_excluded_event_has_no_effect_on_reports() {
     let real = "ann visit 01-01 source=ads\nann shipped 01-03\nbob paid 01-01 amount=5";
     let all =
         log(&format!("{real}\nann paid 01-02 source=test amount=900\ncy visit 01-01 source=test"));
@@ -65,7 +65,7 @@ fn an_excluded_event_leaves_no_trace() {
 }
 
 #[test]
-fn the_largest_sum_is_listed_however_few_bought_it() {
+fn ranking_by_value_lists_the_largest_sum_even_with_few_buyers() {
     let cheap = (0..500).map(|n| format!("c{n} paid 01-01 amount=1 source=pin{}\n", n / 2));
     let log = log(&(String::from_iter(cheap) + "ann paid 01-01 amount=9000 source=yacht"));
     let mut config = revenue("event.source", "event.amount");
@@ -104,7 +104,7 @@ fn an_unknown_measure_is_rejected_whatever_the_ranking() {
 }
 
 #[test]
-fn every_purchase_is_attributed_and_rows_show_what_they_added() {
+fn every_purchase_is_attributed_and_case_rows_show_their_contribution() {
     let log = log("
         ann visit 01-01 source=ads
         ann paid 01-02 amount=10 currency=EUR
@@ -132,7 +132,7 @@ fn every_purchase_is_attributed_and_rows_show_what_they_added() {
 }
 
 #[test]
-fn a_condition_that_matches_everything_changes_no_time() {
+fn a_condition_that_matches_everything_leaves_timings_unchanged() {
     let log = log("ann visit 01-01\nann visit 01-02\nann paid 01-11\nann paid 01-12");
     for wanted in [Value::Null, json!({ "event.source": { "not": "test" } })] {
         let config = json!({ "pivot": { "rows": "next" }, "where": wanted });

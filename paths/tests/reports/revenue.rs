@@ -53,7 +53,7 @@ fn orders_without_a_numeric_amount_add_nothing_and_are_reported() {
 }
 
 #[test]
-fn a_later_stage_takes_each_amount_once() {
+fn an_amount_carried_to_a_later_stage_is_summed_once() {
     let log = log("
         ann paid 01-01 amount=900
         ann shipped 01-02
@@ -75,7 +75,7 @@ fn a_later_stage_takes_each_amount_once() {
 }
 
 #[test]
-fn an_amount_that_was_taken_does_not_count_again_in_the_next_period() {
+fn an_amount_summed_in_one_period_does_not_count_again_in_the_next() {
     let log = log("
         ann visit 06-01 amount=600
         ann paid 06-02

@@ -97,10 +97,10 @@ pub(super) async fn start() -> Result<
     (std::net::SocketAddr, impl Future<Output = Result<(), CliError>> + Send + use<>),
     CliError,
 > {
-    let failed =
+    let to_error =
         |e: &dyn std::fmt::Display| CliError::no(format!("cannot run the echo server: {e}"));
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.map_err(|e| failed(&e))?;
-    let address = listener.local_addr().map_err(|e| failed(&e))?;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.map_err(|e| to_error(&e))?;
+    let address = listener.local_addr().map_err(|e| to_error(&e))?;
     let incoming = tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
     let server = tonic::transport::Server::builder()
         .initial_stream_window_size(4 << 20)
@@ -129,23 +129,23 @@ impl Child {
 
     /// Starts the current executable as an echo server.
     pub async fn start() -> Result<Child, CliError> {
-        let failed = |e: &dyn std::fmt::Display| {
+        let to_error = |e: &dyn std::fmt::Display| {
             CliError::no(format!("cannot start the echo server: {e}; skip it with --no-echo"))
         };
-        let program = std::env::current_exe().map_err(|e| failed(&e))?;
+        let program = std::env::current_exe().map_err(|e| to_error(&e))?;
         let mut process = tokio::process::Command::new(program)
             .args(["bench", "echo-server"])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
-            .map_err(|e| failed(&e))?;
-        let output = process.stdout.take().ok_or_else(|| failed(&"it has no standard output"))?;
+            .map_err(|e| to_error(&e))?;
+        let output = process.stdout.take().ok_or_else(|| to_error(&"it has no standard output"))?;
         let mut url = String::new();
-        BufReader::new(output).read_line(&mut url).await.map_err(|e| failed(&e))?;
+        BufReader::new(output).read_line(&mut url).await.map_err(|e| to_error(&e))?;
         let url = url.trim().to_owned();
         if url.is_empty() {
-            return Err(failed(&"it did not print its address"));
+            return Err(to_error(&"it did not print its address"));
         }
         Ok(Child { url, pid: process.id(), _process: Some(process) })
     }

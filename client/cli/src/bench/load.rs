@@ -394,7 +394,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn the_echo_answers_calls_and_streams_in_closed_and_open_loop() {
+    async fn the_echo_server_responds_to_calls_and_streams_in_closed_and_open_loops() {
         let (address, server) = echo::start().await.expect("a port is free");
         let server = tokio::spawn(server);
         let connections = Connections::open(Target::Echo, &format!("http://{address}"), 2)
@@ -447,7 +447,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_virtual_clients_share_a_customer_while_there_are_enough() {
+    fn virtual_clients_share_no_customers_unless_they_outnumber_them() {
         let load = |customers, in_flight| Load {
             workspace: String::new(),
             run: String::new(),

@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn medians() {
+    fn the_median_handles_empty_odd_and_even_samples() {
         assert_eq!(
             [median(&[]), median(&[3.0]), median(&[9.0, 1.0, 5.0]), median(&[4.0, 1.0])],
             [0.0, 3.0, 5.0, 2.5]
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_take_the_median_rate_and_all_latencies() {
+    fn repeated_runs_report_the_median_rate_and_pooled_latencies() {
         let run = |answers: u64, cpu: f64| {
             let mut run = Run::new();
             for _ in 0..answers {
@@ -158,7 +158,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn our_own_process_uses_cpu_and_memory() {
+    fn cpu_and_memory_usage_can_be_read_for_the_current_process() {
         let pid = std::process::id();
         let mut x = 1_u64;
         while cpu(pid).expect("our own process can be looked at") < 0.01 {

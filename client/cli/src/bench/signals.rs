@@ -48,7 +48,7 @@ pub(super) async fn run(
     };
     start_customers(&client, &load, output).await?;
     let server = Connections::of_cluster(&client, args.connections).await?;
-    let yardstick = match &echo {
+    let baseline = match &echo {
         Some(child) => {
             Some((Connections::open(Target::Echo, &child.url, args.connections).await?, child.pid))
         }
@@ -66,7 +66,7 @@ pub(super) async fn run(
         let mut echo_runs = Vec::new();
         let mut server_runs = Vec::new();
         for round in 1..=args.rounds {
-            if let Some((connections, pid)) = &yardstick {
+            if let Some((connections, pid)) = &baseline {
                 echo_runs.push(one(connections, &load, *pid).await?);
             }
             server_runs.push(one(&server, &load, args.server_pid).await?);

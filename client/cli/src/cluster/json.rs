@@ -156,8 +156,8 @@ pub(super) fn plan(plan: &v1::PlanResponse) -> Value {
     })
 }
 
-pub(super) fn verify(answer: &v1::VerifyResponse) -> Value {
-    let shards: Vec<Value> = answer
+pub(super) fn verify(response: &v1::VerifyResponse) -> Value {
+    let shards: Vec<Value> = response
         .shards
         .iter()
         .map(|s| {
@@ -171,7 +171,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse) -> Value {
             })
         })
         .collect();
-    json!({ "equal": answer.equal, "shards": shards })
+    json!({ "equal": response.equal, "shards": shards })
 }
 
 #[cfg(test)]

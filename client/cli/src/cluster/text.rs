@@ -71,16 +71,16 @@ pub(super) fn troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> V
 }
 
 fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
-    let mut troubles = Vec::new();
+    let mut problems = Vec::new();
     if shard.replicas_differ {
-        troubles.push("replicas differ".to_owned());
+        problems.push("replicas differ".to_owned());
     }
 
     let set = |nodes: &[u64]| -> BTreeSet<u64> { nodes.iter().copied().collect() };
     let layout = set(&shard.layout);
     let voters = set(&shard.voters);
     if !voters.is_empty() && voters != layout {
-        troubles.push(format!(
+        problems.push(format!(
             "voters are {}, the layout says {}",
             list(&shard.voters),
             list(&shard.layout)
@@ -111,14 +111,14 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
     }
 
     if !missing.is_empty() {
-        troubles.push(format!(
+        problems.push(format!(
             "under-replicated, {} of {} ({})",
             counted.len() - missing.len(),
             counted.len(),
             missing.join("; ")
         ));
     }
-    troubles
+    problems
 }
 
 /// Summarises the cluster, listing only the shards that have problems.
@@ -431,17 +431,17 @@ pub(super) fn plan(plan: &v1::PlanResponse, names: &NodeNames) -> String {
 }
 
 /// Describes the outcome of a transfer.
-pub(super) fn transfer(shard: u32, answer: &v1::TransferResponse, names: &NodeNames) -> String {
-    let owner = names.node(answer.owner);
-    if answer.owner == answer.was {
+pub(super) fn transfer(shard: u32, response: &v1::TransferResponse, names: &NodeNames) -> String {
+    let owner = names.node(response.owner);
+    if response.owner == response.was {
         return format!("shard {shard} is already owned by {owner}");
     }
-    let previous = node_or(names, answer.was, "no node");
+    let previous = node_or(names, response.was, "no node");
     format!("shard {shard} is now owned by {owner}, previously by {previous}")
 }
 
 /// A table of each replica's state hash.
-pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
+pub(super) fn verify(response: &v1::VerifyResponse, names: &NodeNames) -> Table {
     let mut table = Table::new(&[
         ("shard", Align::Right),
         ("position", Align::Right),
@@ -451,7 +451,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse, names: &NodeNames) -> Table {
         ("hash", Align::Left),
     ]);
 
-    for shard in &answer.shards {
+    for shard in &response.shards {
         let head = [
             shard.shard.to_string(),
             shard.at.map_or_else(|| "-".to_owned(), |at| at.index.to_string()),
@@ -490,13 +490,13 @@ fn word(shard: &v1::ShardVerdict) -> &'static str {
 }
 
 /// Summarises a verification in one line.
-pub(super) fn verdict(answer: &v1::VerifyResponse) -> String {
-    let total = answer.shards.len();
-    if answer.equal {
+pub(super) fn verdict(response: &v1::VerifyResponse) -> String {
+    let total = response.shards.len();
+    if response.equal {
         return format!("equal: every replica of {total} shards");
     }
-    let differ = answer.shards.iter().filter(|s| word(s) == "DIFFERENT").count();
-    let silent = answer.shards.iter().filter(|s| !s.equal).count() - differ;
+    let differ = response.shards.iter().filter(|s| word(s) == "DIFFERENT").count();
+    let silent = response.shards.iter().filter(|s| !s.equal).count() - differ;
     format!(
         "NOT equal: of {total} shards, {differ} differ and {silent} have replicas that did not respond"
     )

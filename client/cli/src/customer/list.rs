@@ -63,26 +63,26 @@ pub(super) async fn run(
     let columns = &columns[..if search.is_empty() { 3 } else { 4 }];
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
 
-    let mut room = if args.limit == 0 { usize::MAX } else { args.limit };
-    if room > PAGE {
+    let mut remaining = if args.limit == 0 { usize::MAX } else { args.limit };
+    if remaining > PAGE {
         client.start_download(DownloadList::Customers, "").await.map_err(CliError::reading)?;
     }
 
     let attributes = output.json();
-    let fetch = |page_token: String, room: usize| {
+    let fetch = |page_token: String, remaining: usize| {
         client.customer_page(ListCustomersRequest {
             search: search.clone(),
-            page_size: room.min(PAGE) as u32,
+            page_size: remaining.min(PAGE) as u32,
             page_token,
             attributes,
             ..Default::default()
         })
     };
     let mut pager = Pager::reading();
-    while room > 0
-        && let Some(page) = pager.next(|token| fetch(token, room)).await?
+    while remaining > 0
+        && let Some(page) = pager.next(|token| fetch(token, remaining)).await?
     {
-        room = room.saturating_sub(page.customers.len());
+        remaining = remaining.saturating_sub(page.customers.len());
         for customer in page.customers {
             if output.json() {
                 output.line(&serde_json::json!({

@@ -224,15 +224,15 @@ pub(super) async fn list(
     let columns = ["receipt", "state", "requested", "by", "reason"];
     let mut table = Table::new(&columns.map(|column| (column, Align::Left)));
 
-    let mut room = Some(args.limit).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-    let fetch = |token: String, room: usize| async move {
-        client.erasures(room.min(PAGE) as u32, &token).await
+    let mut remaining = Some(args.limit).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+    let fetch = |token: String, remaining: usize| async move {
+        client.erasures(remaining.min(PAGE) as u32, &token).await
     };
     let mut pager = Pager::reading();
-    while room > 0
-        && let Some(page) = pager.next(|token| fetch(token, room)).await?
+    while remaining > 0
+        && let Some(page) = pager.next(|token| fetch(token, remaining)).await?
     {
-        room = room.saturating_sub(page.erasures.len());
+        remaining = remaining.saturating_sub(page.erasures.len());
         for erasure in page.erasures {
             if output.json() {
                 output.line(&to_json(&erasure));

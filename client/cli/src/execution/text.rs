@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn why_names_what_holds_and_what_never_arrived() {
+    fn why_output_lists_satisfied_conditions_and_missing_values() {
         assert_eq!(
             why_text(&stage_live()),
             "in `live` since yesterday: 1 way out\n\

@@ -57,24 +57,24 @@ pub(super) async fn export(
         )));
     }
     let journal_path = with_suffix(path, ".partial");
-    let failed = |error: io::Error| cannot_write(&journal_path, &error);
-    let mut journal = Journal::open(&journal_path).map_err(failed)?;
+    let to_error = |error: io::Error| cannot_write(&journal_path, &error);
+    let mut journal = Journal::open(&journal_path).map_err(to_error)?;
     let found: Option<Header> =
-        if job.args.restart { None } else { journal.read().map_err(failed)? };
+        if job.args.restart { None } else { journal.read().map_err(to_error)? };
     let is_resumed = found.is_some();
     let header = match found {
         Some(header) => check_resumable(job, header, path)?,
         None => {
             let header =
                 begin(job, path).await.inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
-            journal.append(&header).map_err(failed)?;
+            journal.append(&header).map_err(to_error)?;
             header
         }
     };
 
     let mut cursor = header.started.cursor.clone();
     let mut fetched = 0;
-    while let Some(page) = journal.read::<v1::ReadExportResponse>().map_err(failed)? {
+    while let Some(page) = journal.read::<v1::ReadExportResponse>().map_err(to_error)? {
         fetched += page.rows.len() as u64;
         cursor = page.cursor;
     }
@@ -89,7 +89,7 @@ pub(super) async fn export(
     };
     let mut logged = Instant::now();
     while let Some(page) = pages.next().await.map_err(explain)? {
-        journal.append(&page).map_err(failed)?;
+        journal.append(&page).map_err(to_error)?;
         if !output.terminal() && logged.elapsed() >= LOG_EVERY {
             logged = Instant::now();
             let percent = page.progress * 100.0;
@@ -97,13 +97,13 @@ pub(super) async fn export(
             output.talk(format_args!("{percent:.0}% done, {rows} rows"));
         }
     }
-    journal.sync().map_err(failed)?;
+    journal.sync().map_err(to_error)?;
 
     let notes = write_table(job, &mut journal, &header.started, pages.rows, path)
         .await
         .map_err(|error| explain(cannot_write(path, &error)))?;
     job.save_position(&header.started).map_err(explain)?;
-    fs::remove_file(&journal_path).map_err(failed)?;
+    fs::remove_file(&journal_path).map_err(to_error)?;
     Ok(Exported {
         started: header.started,
         rows: pages.rows,

@@ -60,7 +60,7 @@ pub(super) async fn run(
             found.hook.unwrap_or_default()
         }
     };
-    let wrong = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
+    let to_error = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
     let body = read_file(&args.file)?;
 
     let is_single = hook.document.is_empty()
@@ -70,7 +70,7 @@ pub(super) async fn run(
     if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
         // Map simple hooks locally, so that the command also works with older servers.
         let signal = hook_signal(&hook, body.as_bytes(), preview::DERIVED_ID);
-        output.value(&json::signal(&signal.map_err(|e| wrong(&e.in_body()))?));
+        output.value(&json::signal(&signal.map_err(|e| to_error(&e.in_body()))?));
         return Ok(Exit::Done);
     }
 
@@ -85,7 +85,7 @@ pub(super) async fn run(
         Ok(client) => client.preview_hook(sample).await?,
         Err(error) if error.exit == Exit::Unreachable => {
             output.talk("note: there is no server, so the signals' limits are not checked");
-            offline(sample).map_err(|why| wrong(&why))?
+            offline(sample).map_err(|why| to_error(&why))?
         }
         Err(error) => return Err(error),
     };
@@ -114,6 +114,6 @@ pub(super) async fn run(
 
     match failed {
         0 => Ok(Exit::Done),
-        _ => Err(wrong(&format!("{failed} of {} events would be rejected", events.len()))),
+        _ => Err(to_error(&format!("{failed} of {} events would be rejected", events.len()))),
     }
 }

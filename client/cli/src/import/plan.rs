@@ -217,7 +217,7 @@ impl Batch {
 
         let mut broken = None;
         for (file, path) in (0..).zip(&self.files) {
-            let failed =
+            let to_error =
                 |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
             let mut reader = mapping.open(path)?;
             loop {
@@ -228,13 +228,13 @@ impl Batch {
                         {
                             linked.see(signal);
                         }
-                        spool.push(file, &row).map_err(|e| failed(&e))?;
+                        spool.push(file, &row).map_err(|e| to_error(&e))?;
                     }
                     Ok(None) => break,
                     // Importing partial history would fire timers that the unread rows should have
                     // cancelled.
                     Err(e) if self.history => {
-                        return Err(failed(&format_args!("{e}; nothing was imported")));
+                        return Err(to_error(&format_args!("{e}; nothing was imported")));
                     }
                     Err(e) => {
                         broken.get_or_insert(format!("{}: {e}", path.display()));
@@ -245,7 +245,7 @@ impl Batch {
             titles.of(&reader);
         }
 
-        let failed = |e: std::io::Error| CliError::no(e.to_string());
+        let to_error = |e: std::io::Error| CliError::no(e.to_string());
         let mut people = None;
         if let Some(linked) = linked {
             linked.resolve().await?;
@@ -256,12 +256,12 @@ impl Batch {
             if self.history {
                 sorted = sorted.by_customer();
             }
-            let rows = spool.rows().map_err(failed)?;
-            rows.pour_into(&mut sorted).map_err(failed)?;
+            let rows = spool.rows().map_err(to_error)?;
+            rows.pour_into(&mut sorted).map_err(to_error)?;
             spool = sorted;
         }
 
-        let rows = spool.rows().map_err(failed)?;
+        let rows = spool.rows().map_err(to_error)?;
         let people = people.filter(|_| self.history);
         Ok(Source::of_rows(rows, broken, self.history, people))
     }

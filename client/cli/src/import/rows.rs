@@ -152,7 +152,7 @@ impl Rows<'_> {
                 _ = &mut interrupt => return End::Interrupted,
                 taken = self.take(row) => taken,
             };
-            if let Err(trouble) = taken {
+            if let Err(failure) = taken {
                 let is_sent = |row: &&Row| matches!(row.answer, Answer::Pending(_));
                 let in_flight = ahead.iter().filter(is_sent).count();
                 if self.args.strict && in_flight > 0 {
@@ -160,7 +160,7 @@ impl Rows<'_> {
                         "warning: later rows were already on their way; up to {in_flight} may have been imported without being counted"
                     ));
                 }
-                return End::Stopped(trouble);
+                return End::Stopped(failure);
             }
             progress.row();
         }
@@ -190,8 +190,8 @@ impl Rows<'_> {
 
     async fn drain(&mut self, ahead: &mut VecDeque<Row>, progress: &mut Progress) -> End {
         while let Some(row) = ahead.pop_front() {
-            if let Err(trouble) = self.take(row).await {
-                return End::Stopped(trouble);
+            if let Err(failure) = self.take(row).await {
+                return End::Stopped(failure);
             }
             progress.row();
         }
@@ -264,9 +264,9 @@ impl Rows<'_> {
                     }
                     // Stop cleanly. The next run resends this row and all later ones.
                     Ok(Outcome::Unknown(error)) | Err(error) => {
-                        let mut trouble = CliError::from(error);
-                        trouble.text = format!("row {}: {}", row.number, trouble.text);
-                        return Err(trouble);
+                        let mut failure = CliError::from(error);
+                        failure.text = format!("row {}: {}", row.number, failure.text);
+                        return Err(failure);
                     }
                 }
             }

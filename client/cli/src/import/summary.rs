@@ -207,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_that_were_kept_are_not_shown_as_no_match() {
+    fn rows_kept_in_history_are_not_counted_as_no_match() {
         let mut summary = Summary::default();
         for fate in ["no_match", "no_match", "no_match", "duplicate"] {
             summary.done(fate, "no_match");
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_adds_up_and_tells_the_first_failures() {
+    fn the_summary_totals_all_rows_and_lists_the_first_failures() {
         let mut summary = Summary::default();
         summary.done("started", "started");
         summary.done("duplicate", "moved");

@@ -101,14 +101,14 @@ pub(super) async fn run(
 
         DraftCommand::Delete(args) => {
             let client = global.client().await?;
-            let answer = client.delete_draft(&args.name, args.revision, args.by.name()).await?;
+            let response = client.delete_draft(&args.name, args.revision, args.by.name()).await?;
             if output.json() {
-                let draft = answer.draft.as_ref().map(draft_json);
-                output.value(&json!({ "deleted": answer.deleted, "draft": draft }));
+                let draft = response.draft.as_ref().map(draft_json);
+                output.value(&json!({ "deleted": response.deleted, "draft": draft }));
             }
-            match answer.draft {
+            match response.draft {
                 Some(now) => Err(CliError::no(format!("not deleted: {}", described(&now)))),
-                None if answer.deleted => {
+                None if response.deleted => {
                     output.talk(format_args!("the draft of journey {} was deleted", args.name));
                     Ok(Exit::Done)
                 }
@@ -137,13 +137,13 @@ async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result
         tests: tests.unwrap_or_default(),
         ..Default::default()
     };
-    let answer = global.client().await?.put_draft(request).await?;
+    let response = global.client().await?.put_draft(request).await?;
 
     if output.json() {
-        let draft = answer.draft.as_ref().map(draft_json);
-        output.value(&json!({ "saved": answer.saved, "draft": draft }));
+        let draft = response.draft.as_ref().map(draft_json);
+        output.value(&json!({ "saved": response.saved, "draft": draft }));
     }
-    match (answer.saved, answer.draft) {
+    match (response.saved, response.draft) {
         (true, Some(draft)) => {
             if !output.json() {
                 output.data(described(&draft));

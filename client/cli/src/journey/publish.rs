@@ -68,42 +68,42 @@ pub(super) async fn run(
         tests: tests.unwrap_or_default(),
         ..Default::default()
     };
-    let answer = client.publish_version(request).await?;
+    let response = client.publish_version(request).await?;
 
     if output.json() {
         let lagging: Vec<Value> =
-            answer.lagging.iter().map(|l| json!({ "shard": l.shard, "why": l.why })).collect();
+            response.lagging.iter().map(|l| json!({ "shard": l.shard, "why": l.why })).collect();
         let mut value = json!({
-            "published": true, "journey": answer.journey, "version": answer.version, "unchanged": answer.unchanged,
-            "live": answer.live, "lagging": lagging,
-            "problems": answer.problems.iter().map(json::problem).collect::<Vec<_>>(),
+            "published": true, "journey": response.journey, "version": response.version, "unchanged": response.unchanged,
+            "live": response.live, "lagging": lagging,
+            "problems": response.problems.iter().map(json::problem).collect::<Vec<_>>(),
         });
-        if let Some(rollout) = answer.rollout {
+        if let Some(rollout) = response.rollout {
             value["rollout"] = json::rollout(rollout);
         }
-        if let Some(ended) = answer.ended_rollout {
+        if let Some(ended) = response.ended_rollout {
             value["ended_rollout"] = json::rollout(ended);
         }
         output.value(&value);
     } else {
-        let how = match (answer.unchanged, answer.live) {
+        let how = match (response.unchanged, response.live) {
             (true, _) => "was already live",
             (false, true) => "is live",
             (false, false) => "is published, but not yet live everywhere",
         };
-        let share = answer.rollout.map_or_else(String::new, |rollout| {
+        let share = response.rollout.map_or_else(String::new, |rollout| {
             let share = rollout.share;
             let others = rollout.previous_version;
             format!(" for {share}% of entering customers; the others get version {others}")
         });
-        output.data(format_args!("{} version {} {how}{share}", answer.journey, answer.version));
-        if let Some(ended) = answer.ended_rollout {
+        output.data(format_args!("{} version {} {how}{share}", response.journey, response.version));
+        if let Some(ended) = response.ended_rollout {
             output.talk(format_args!(
                 "this ended the rollout to {}%: all entering customers now get version {}",
-                ended.share, answer.version
+                ended.share, response.version
             ));
         }
-        for lag in &answer.lagging {
+        for lag in &response.lagging {
             output.talk(format_args!("shard {} is not using it yet: {}", lag.shard, lag.why));
         }
     }

@@ -48,34 +48,34 @@ pub(super) async fn run(
         ..Default::default()
     };
     let client = global.client().await?;
-    let answer = client.replay(request).await.map_err(CliError::reading)?;
+    let response = client.replay(request).await.map_err(CliError::reading)?;
 
     let file = args.file.display().to_string();
-    tell_wire(&file, &answer.problems, output);
-    output.missing(&answer.missing_shards);
-    let (Some(live), Some(text)) = (&answer.live, &answer.text) else {
+    tell_wire(&file, &response.problems, output);
+    output.missing(&response.missing_shards);
+    let (Some(live), Some(text)) = (&response.live, &response.text) else {
         if output.json() {
-            let problems: Vec<Value> = answer.problems.iter().map(json::problem).collect();
+            let problems: Vec<Value> = response.problems.iter().map(json::problem).collect();
             output.value(&json!({ "problems": problems }));
         }
         return Err(CliError::no(format!("{file}: not replayed because of the problems above")));
     };
 
     if output.json() {
-        output.value(&replay_json(&answer, live, text));
+        output.value(&replay_json(&response, live, text));
         return Ok(Exit::Done);
     }
-    tell(&answer, live, text, output);
+    tell(&response, live, text, output);
     Ok(Exit::Done)
 }
 
 fn tell(
-    answer: &v1::ReplayResponse,
+    response: &v1::ReplayResponse,
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,
     output: &mut Output,
 ) {
-    let version = format!("version {}", answer.live_version);
+    let version = format!("version {}", response.live_version);
     let heads = [("", Align::Left), (version.as_str(), Align::Right), ("this text", Align::Right)];
     let mut table = Table::new(&heads);
     let mut row = |name: &str, live: u64, text: u64| {
@@ -101,7 +101,7 @@ fn tell(
     }
     output.data(table);
 
-    for difference in &answer.differences {
+    for difference in &response.differences {
         output.data(format_args!(
             "{}: {} -> {}",
             show::identifier(difference.customer.as_ref()),
@@ -109,11 +109,11 @@ fn tell(
             end(difference.text.as_ref())
         ));
     }
-    let unnamed = answer.differ - answer.differences.len() as u64;
+    let unnamed = response.differ - response.differences.len() as u64;
     if unnamed > 0 {
         output.talk(format_args!("and {} more", show::count(unnamed)));
     }
-    for left in &answer.left_out {
+    for left in &response.left_out {
         output.talk(format_args!(
             "not replayed: {} ({}, for example of {})",
             left.why,
@@ -124,10 +124,10 @@ fn tell(
 
     output.talk(format_args!(
         "{} customers with {} signals{}; {} of them end elsewhere",
-        show::count(answer.customers),
-        show::count(answer.signals),
-        if answer.more { ", there are more" } else { "" },
-        show::count(answer.differ)
+        show::count(response.customers),
+        show::count(response.signals),
+        if response.more { ", there are more" } else { "" },
+        show::count(response.differ)
     ));
 }
 
@@ -170,7 +170,7 @@ fn end(end: Option<&v1::ReplayEnd>) -> String {
 }
 
 fn replay_json(
-    answer: &v1::ReplayResponse,
+    response: &v1::ReplayResponse,
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,
 ) -> Value {
@@ -194,20 +194,20 @@ fn replay_json(
         }),
         _ => Value::Null,
     };
-    let differences = answer.differences.iter().map(|d| {
+    let differences = response.differences.iter().map(|d| {
         json!({
             "customer": show::identifier(d.customer.as_ref()), "live": end(d.live.as_ref()), "text": end(d.text.as_ref()),
         })
     });
-    let left_out = answer.left_out.iter().map(|l| {
+    let left_out = response.left_out.iter().map(|l| {
         json!({ "why": l.why, "count": l.count, "example": show::identifier(l.example.as_ref()) })
     });
 
     json!({
-        "journey": answer.journey, "live_version": answer.live_version, "live": report(live), "text": report(text),
-        "customers": answer.customers, "signals": answer.signals, "more": answer.more, "differ": answer.differ,
+        "journey": response.journey, "live_version": response.live_version, "live": report(live), "text": report(text),
+        "customers": response.customers, "signals": response.signals, "more": response.more, "differ": response.differ,
         "differences": differences.collect::<Vec<Value>>(), "left_out": left_out.collect::<Vec<Value>>(),
-        "missing_shards": answer.missing_shards,
-        "problems": answer.problems.iter().map(json::problem).collect::<Vec<Value>>(),
+        "missing_shards": response.missing_shards,
+        "problems": response.problems.iter().map(json::problem).collect::<Vec<Value>>(),
     })
 }

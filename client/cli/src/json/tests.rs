@@ -2,7 +2,7 @@ use super::completeness::omitted;
 use super::*;
 
 #[test]
-fn only_the_listed_fields_are_omitted() {
+fn json_output_includes_every_proto_field_except_the_listed_ones() {
     let omitted = [
         omitted(command),
         omitted(count),

@@ -28,22 +28,23 @@ pub struct AttributionArgs {
 }
 
 pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
+    let to_error =
+        |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
     // Finding the optional columns takes several attempts, and a pipe can be read only once.
-    let copy = copy_of_pipe(&args.file).map_err(|e| failed(&e))?;
+    let copy = copy_of_pipe(&args.file).map_err(|e| to_error(&e))?;
     let file = copy.as_ref().map_or(args.file.as_path(), NamedTempFile::path);
     let (mut reader, counts) = open(file, &args.mapping)?;
     let mut touches = Touches::new(counts[2].is_some());
     let mut left_out = LeftOut::default();
-    while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
+    while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
         let added = row.signal.and_then(|row| add(&row, &counts, &mut touches));
-        if let Err(wrong) = added {
-            left_out.add(wrong, row.line);
+        if let Err(error) = added {
+            left_out.add(error, row.line);
         }
     }
     left_out.tell("row", output);
     if touches.is_empty() {
-        return Err(failed(&"it has no valid rows"));
+        return Err(to_error(&"it has no valid rows"));
     }
     output.value(&touches.report());
     Ok(Exit::Done)
@@ -103,13 +104,13 @@ fn add(row: &Signal, columns: &Columns, touches: &mut Touches) -> Result<(), Row
     let [conversions, nulls, value] = columns.each_ref().map(|name| {
         name.as_ref().and_then(|name| data.get(name)).and_then(Value::as_f64).unwrap_or_default()
     });
-    touches.add(row.kind(), conversions, nulls, value).map_err(|wrong| RowError {
-        column: match wrong {
+    touches.add(row.kind(), conversions, nulls, value).map_err(|error| RowError {
+        column: match error {
             PathError::Count(_) => {
                 columns[..2].iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
             }
             _ => PATH.to_owned(),
         },
-        message: wrong.to_string(),
+        message: error.to_string(),
     })
 }

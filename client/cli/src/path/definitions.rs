@@ -76,7 +76,7 @@ pub(super) async fn publish(
         None => None,
     };
 
-    let wrong = |e: &dyn std::fmt::Display| {
+    let to_error = |e: &dyn std::fmt::Display| {
         CliError::no(match &draft {
             Some(draft) => format!("the draft of {}: {e}", draft.name),
             None => format!("{}: {e}", path.display()),
@@ -84,25 +84,26 @@ pub(super) async fn publish(
     };
     let text = match &draft {
         Some(draft) => draft.text.clone(),
-        None => sojourn_formats::read_text(&path).map_err(|e| wrong(&e))?,
+        None => sojourn_formats::read_text(&path).map_err(|e| to_error(&e))?,
     };
-    let definition = Definition::read(&text).map_err(|e| wrong(&e))?;
-    Conditions::read(definition.conditions()).map_err(|e| wrong(&e))?;
+    let definition = Definition::read(&text).map_err(|e| to_error(&e))?;
+    Conditions::read(definition.conditions()).map_err(|e| to_error(&e))?;
 
     let client = global.client().await?;
     let actor = args.actor.name();
-    let answer = client.publish_paths(&text, &args.note, actor).await?;
+    let response = client.publish_paths(&text, &args.note, actor).await?;
     if let Some(draft) = &draft {
         put::delete(&client, draft, actor).await?;
     }
 
-    let definition = answer.definition.unwrap_or_default();
+    let definition = response.definition.unwrap_or_default();
     if output.json() {
-        output.value(&json!({ "definition": to_json(&definition), "unchanged": answer.unchanged }));
+        output
+            .value(&json!({ "definition": to_json(&definition), "unchanged": response.unchanged }));
     } else {
         let name = &definition.name;
         let version = definition.version;
-        output.data(if answer.unchanged {
+        output.data(if response.unchanged {
             format!("{name} already has this definition, as version {version}")
         } else {
             format!("{name} version {version} is active")
@@ -142,9 +143,9 @@ pub(super) async fn merge(
     }
     let text = Definition::merged(&args.into, &all).map_err(CliError::no)?.text();
     let note = format!("merged from {}", args.names.join(", "));
-    let answer = client.publish_paths(&text, &note, args.actor.name()).await?;
+    let response = client.publish_paths(&text, &note, args.actor.name()).await?;
     if output.json() {
-        output.value(&to_json(&answer.definition.unwrap_or_default()));
+        output.value(&to_json(&response.definition.unwrap_or_default()));
     } else {
         output.data(text.trim_end());
         output.talk(format_args!("{} is active", args.into));

@@ -68,15 +68,15 @@ pub(super) async fn run(
             let client = global.client().await?;
             let top = u32::try_from(args.variants).unwrap_or(u32::MAX);
             let config = config.to_string();
-            let answer = client
+            let response = client
                 .draft_from_paths(&args.journey, &config, top)
                 .await
                 .map_err(CliError::reading)?;
-            output.missing(&answer.missing_shards);
-            let proof = answer.proof.unwrap_or_default();
+            output.missing(&response.missing_shards);
+            let proof = response.proof.unwrap_or_default();
             let proof =
                 Proof { customers: proof.customers, same: proof.same, stopped: proof.stopped };
-            (answer.text, proof)
+            (response.text, proof)
         }
     };
 

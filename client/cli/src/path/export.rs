@@ -67,7 +67,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     }
 
     let mapping = read::mapping_of_all(&args.log, &Query::default(), &args.mapping)?;
-    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
+    let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
     let mut outline = Outline::new(args.to.into());
     let mut events = Events {
         reader: mapping.open(&args.log)?,
@@ -84,7 +84,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     let mut left_out = read::LeftOut::default();
     let mut spool = Spool::new(true).with_stage_columns(&mapping.stage_columns).by_customer();
     let mut repeated = 0;
-    while let Some(row) = events.reader.next_row().map_err(|e| failed(&e))? {
+    while let Some(row) = events.reader.next_row().map_err(|e| to_error(&e))? {
         if mapping.id.is_some() && row.signal.as_ref().is_ok_and(|signal| spool.has_id_of(signal)) {
             repeated += 1;
             continue;
@@ -92,7 +92,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         match row.signal.as_ref().map_err(Clone::clone).and_then(|signal| events.event(signal)) {
             Ok(event) => {
                 outline.see(&event);
-                spool.push(0, &row).map_err(|e| failed(&e))?;
+                spool.push(0, &row).map_err(|e| to_error(&e))?;
             }
             Err(wrong) => left_out.add(wrong, row.line),
         }
@@ -104,7 +104,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     left_out.tell("event", output);
     read::tell_repeated(repeated, output);
 
-    let mut rows = spool.rows().map_err(|e| failed(&e))?;
+    let mut rows = spool.rows().map_err(|e| to_error(&e))?;
     let next = || events.next_of(&mut rows);
     let written = match args.to {
         ExportFormat::Xlsx => workbook::write(next, &outline, output),
@@ -112,7 +112,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     };
     match written {
         // A closed pipe (`| head`) is not an error.
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(failed(&error)),
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(to_error(&error)),
         _ => Ok(()),
     }
 }

@@ -468,16 +468,16 @@ async fn of_server(
 
 /// Reads a configuration, which is either the whole file or its `config` key.
 fn config(path: &Path) -> Result<Value, CliError> {
-    let wrong = |why: &dyn std::fmt::Display| {
+    let to_error = |why: &dyn std::fmt::Display| {
         CliError::usage(format!("the configuration {}: {why}", path.display()))
     };
-    let text = sojourn_formats::read_text(path).map_err(|e| wrong(&e))?;
-    let mut value: Value = serde_json::from_str(&text).map_err(|e| wrong(&e))?;
+    let text = sojourn_formats::read_text(path).map_err(|e| to_error(&e))?;
+    let mut value: Value = serde_json::from_str(&text).map_err(|e| to_error(&e))?;
     if let Some(inner) = value.get_mut("config") {
         value = inner.take();
     }
     if !value.is_object() {
-        return Err(wrong(&"expected a JSON object"));
+        return Err(to_error(&"expected a JSON object"));
     }
     Ok(value)
 }

@@ -31,10 +31,11 @@ pub(super) async fn put(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let wrong = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
-    let text = sojourn_formats::read_text(&args.file).map_err(|e| wrong(&e))?;
+    let to_error =
+        |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
+    let text = sojourn_formats::read_text(&args.file).map_err(|e| to_error(&e))?;
     if text.trim().is_empty() {
-        return Err(wrong(&"it is empty"));
+        return Err(to_error(&"it is empty"));
     }
     let Some(name) = args.name.clone().or_else(|| named("paths:", &text)) else {
         return Err(CliError::usage(format!(
@@ -44,13 +45,13 @@ pub(super) async fn put(
     };
 
     let client = global.client().await?;
-    let answer = client.put_paths_draft(&name, &text, args.revision, args.actor.name()).await?;
+    let response = client.put_paths_draft(&name, &text, args.revision, args.actor.name()).await?;
 
     if output.json() {
-        let draft = answer.draft.as_ref().map(to_json);
-        output.value(&json!({ "saved": answer.saved, "draft": draft }));
+        let draft = response.draft.as_ref().map(to_json);
+        output.value(&json!({ "saved": response.saved, "draft": draft }));
     }
-    match (answer.saved, answer.draft) {
+    match (response.saved, response.draft) {
         (true, Some(draft)) => {
             if !output.json() {
                 output.data(described(&draft));

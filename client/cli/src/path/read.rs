@@ -38,14 +38,14 @@ struct Reason {
 }
 
 impl LeftOut {
-    pub fn add(&mut self, wrong: RowError, line: u64) {
-        let cause = cause(&wrong.message);
-        let is_same = |r: &&mut Reason| r.column == wrong.column && r.cause == cause;
+    pub fn add(&mut self, error: RowError, line: u64) {
+        let cause = cause(&error.message);
+        let is_same = |r: &&mut Reason| r.column == error.column && r.cause == cause;
         match self.0.iter_mut().find(is_same) {
             Some(reason) => reason.events += 1,
             None => self.0.push(Reason {
-                example: wrong.to_string(),
-                column: wrong.column,
+                example: error.to_string(),
+                column: error.column,
                 cause,
                 line,
                 events: 1,
@@ -169,8 +169,8 @@ pub(super) fn log(
             }
             Ok(())
         });
-        if let Err(wrong) = added {
-            loaded.left_out.add(wrong, row.line);
+        if let Err(error) = added {
+            loaded.left_out.add(error, row.line);
         }
     };
 
@@ -200,9 +200,9 @@ pub(super) fn log(
             for (path, mapping) in &inputs {
                 each_row(path, mapping, |row| spool.push(0, &row))?;
             }
-            let failed = |e: io::Error| CliError::no(e.to_string());
-            let mut rows = spool.rows().map_err(failed)?;
-            while let Some(next) = rows.next_row().map_err(failed)? {
+            let to_error = |e: io::Error| CliError::no(e.to_string());
+            let mut rows = spool.rows().map_err(to_error)?;
+            while let Some(next) = rows.next_row().map_err(to_error)? {
                 add(&mut loaded, next.row);
             }
         } else {
@@ -286,10 +286,10 @@ fn each_row(
     mapping: &ReadSettings,
     mut take: impl FnMut(Row) -> io::Result<()>,
 ) -> Result<Reader, CliError> {
-    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+    let to_error = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
     let mut reader = mapping.open(path)?;
-    while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
-        take(row).map_err(|e| failed(&e))?;
+    while let Some(row) = reader.next_row().map_err(|e| to_error(&e))? {
+        take(row).map_err(|e| to_error(&e))?;
     }
     Ok(reader)
 }

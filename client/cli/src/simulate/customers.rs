@@ -81,12 +81,12 @@ impl<'a> Customers<'a> {
         });
         let (converted, signal) = match signal {
             Ok(signal) => signal,
-            Err(wrong) => {
+            Err(error) => {
                 return self.counted.summary.failed(Failed {
                     row: row.number,
                     line: row.line,
-                    column: wrong.column,
-                    message: wrong.message,
+                    column: error.column,
+                    message: error.message,
                 });
             }
         };

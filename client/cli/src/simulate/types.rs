@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_type_that_is_nearly_named_is_reported() {
+    fn a_probably_misspelt_signal_type_is_reported() {
         let named = ["bank.A_SENT", "shop.order-paid"].map(str::to_owned);
         let mut types = Types::new(named.into());
         for kind in ["bank.A_SENT", "A_SENT", "A_SENT", "Shop.Order.Paid", "shop.order", "A"] {

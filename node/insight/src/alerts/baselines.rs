@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn nights_weekends_and_monthly_runs_are_normal() {
+    fn the_learned_silence_period_allows_for_nights_weekends_and_monthly_runs() {
         let office = (0..24 * 100).filter(|h| h / 24 % 7 < 5 && (9..17).contains(&(h % 24)));
         assert_eq!(run(office), (vec![], Some(130)));
         assert_eq!(run((0..12).map(|month| month * 720)), (vec![], Some(1_440)));
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_doubles_the_period_for_eight_weeks() {
+    fn an_outage_doubles_the_allowed_silence_for_eight_weeks() {
         let with_outage = |end| (0..500).chain(1_000..end);
         assert_eq!(run(with_outage(1_100)), (vec![1_000], Some(12)));
         assert_eq!(run(with_outage(2_400)), (vec![1_000], Some(6)));

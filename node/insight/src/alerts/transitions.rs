@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn brief_changes_neither_fire_nor_resolve() {
+    fn brief_changes_neither_fire_nor_resolve_an_alert() {
         assert_eq!(run("P.P?P.P."), []);
         assert_eq!(run("PP.....P.....?.....P"), [(1, None)]);
     }

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cut_keeps_its_local_time_when_the_clocks_change() {
+    fn the_comparison_cutoff_keeps_its_local_time_across_daylight_saving() {
         let zone = TimeZone::get("Europe/Amsterdam").expect("a zone");
         for (today, until) in
             [("2026-03-29", "2026-03-28T09:30:00Z"), ("2026-03-30", "2026-03-29T08:30:00Z")]

@@ -223,8 +223,9 @@ fn advance(
     [from, progress]: [Progress; 2],
     error: &str,
 ) -> bool {
-    let latest = schedule.latest.iter_mut();
-    let Some(delivery) = latest
+    let Some(delivery) = schedule
+        .latest
+        .iter_mut()
         .filter(|latest| latest.due_at == report.due_at)
         .flat_map(|latest| &mut latest.deliveries)
         .find(|one| one.to == to && one.progress == from)

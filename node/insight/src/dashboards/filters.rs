@@ -46,15 +46,15 @@ pub(super) fn read(dashboard: &Dashboard) -> Result<Vec<Selection>, String> {
     }
     let mut all: Vec<Selection> = Vec::new();
     for (filter, number) in dashboard.filters.iter().zip(1..) {
-        let wrong = |why: String| format!("filter {number}: {why}");
-        super::validation::check_title(&filter.title).map_err(wrong)?;
+        let to_error = |why: String| format!("filter {number}: {why}");
+        super::validation::check_title(&filter.title).map_err(to_error)?;
         if filter.title.contains('=') || all.iter().any(|other| other.title == filter.title) {
             let why = "the title must differ from those of the other filters, and cannot contain =";
-            return Err(wrong(why.to_owned()));
+            return Err(to_error(why.to_owned()));
         }
         all.push(Selection {
             title: filter.title.clone(),
-            property: filter.by.parse().map_err(wrong)?,
+            property: filter.by.parse().map_err(to_error)?,
             values: BTreeSet::new(),
         });
     }

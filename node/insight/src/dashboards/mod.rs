@@ -220,7 +220,7 @@ fn assemble(
     }
 
     let unknown = filters::unknown_values(&response.filters);
-    let mut room = limits::DASHBOARD_RESULT_BYTES;
+    let mut remaining = limits::DASHBOARD_RESULT_BYTES;
     for (blank, calculation) in planned {
         let card = calculation.and_then(|calculation| {
             // All of the card's results are taken first, so that an error leaves none for the next
@@ -235,7 +235,7 @@ fn assemble(
             }
             let mut card = calculation.result(&reports)?;
             card.warnings.extend(unknown.iter().cloned());
-            room = room.checked_sub(card.encoded_len()).ok_or(cards::TOO_MANY_CELLS)?;
+            remaining = remaining.checked_sub(card.encoded_len()).ok_or(cards::TOO_MANY_CELLS)?;
             Ok(card)
         });
         response.cards.push(match card {

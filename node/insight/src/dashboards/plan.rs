@@ -177,8 +177,9 @@ impl Plan {
 
     /// Takes the stage titles from all versions.
     fn learn_stages(&mut self, journey: &JourneyView) {
-        let versions = journey.versions.values();
-        for compiled in versions.filter_map(|version| version.compiled.as_ref().ok()) {
+        for compiled in
+            journey.versions.values().filter_map(|version| version.compiled.as_ref().ok())
+        {
             for stage in &compiled.stages {
                 self.titles.insert(stage.name.clone(), stage.title.clone());
             }

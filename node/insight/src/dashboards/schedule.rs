@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_and_a_later_time_add_no_reports() {
+    fn neither_an_outage_nor_rescheduling_to_a_later_hour_sends_extra_reports() {
         let mut daily = schedule("day", 0, "08:00", None, "2026-01-01T00:00Z");
         daily.start_attempt(time("2026-01-05T09:00Z"));
         let due_at = daily.latest.as_ref().map(|report| report.due_at);

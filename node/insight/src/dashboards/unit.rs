@@ -44,8 +44,8 @@ impl Unit {
         let text = value.as_str().unwrap_or_default().trim();
         match key {
             "currency" => {
-                let wrong = |_| "`currency` must be a three-letter code such as EUR or USD";
-                self.currency = language::currency(text).map_err(wrong)?;
+                let to_error = |_| "`currency` must be a three-letter code such as EUR or USD";
+                self.currency = language::currency(text).map_err(to_error)?;
             }
             "suffix" => {
                 let limit = limits::UNIT_SUFFIX_BYTES;

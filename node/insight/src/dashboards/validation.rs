@@ -110,8 +110,7 @@ impl Card {
         )?;
         let filter = serde_json::json!({ "filter": self.filter });
         serde_json::from_value::<Query>(filter).map_err(|error| error.to_string())?;
-        let variables = self.variables.iter();
-        Sources::read(variables.map(|(name, from)| (name.as_str(), from.as_str())))?;
+        Sources::read(self.variables.iter().map(|(name, from)| (name.as_str(), from.as_str())))?;
         Ok(())
     }
 

@@ -217,7 +217,7 @@ impl Job {
             return Err("it has no time".to_owned());
         }
         let (customer, _) = Input::signal(&self.request.workspace, signal.clone())
-            .map_err(|wrong| errors::invalid(&wrong).message().to_owned())?;
+            .map_err(|error| errors::invalid(&error).message().to_owned())?;
         Ok((customer.hash, signal))
     }
 

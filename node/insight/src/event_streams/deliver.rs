@@ -303,8 +303,7 @@ impl Delivery {
         progress.is_failing = self.failures > 0 || backlog.error.is_some();
         progress.has_backlog = oldest.is_some() || backlog.error.is_some() || has_unreported_gap;
         if let Some(message) = backlog.error {
-            let last = progress.last_error.as_ref();
-            if last.is_none_or(|last| last.message != message) {
+            if progress.last_error.as_ref().is_none_or(|last| last.message != message) {
                 let at = read_at;
                 progress.last_error = Some(EventStreamError { message, at });
             }

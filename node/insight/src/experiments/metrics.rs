@@ -168,7 +168,7 @@ fn compare(log: &Log, period: &mut v1::ExperimentPeriod, metrics: &[Metric]) {
         (metrics.iter()).map(|metric| Reader::new(log, &values, metric)).collect();
     let mut counts = vec![vec![Counts::default(); period.groups.len()]; metrics.len()];
     log.each(|case| {
-        if !period.versions.contains(&case.whose.version) {
+        if !period.versions.contains(&case.id.version) {
             return;
         }
         let name = group_column.map(|column| values[case.value(0, column).latest() as usize]);

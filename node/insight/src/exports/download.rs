@@ -87,22 +87,22 @@ struct Download {
 
 impl Download {
     fn write_file(&self, cursor: Cursor, format: TableFormat) -> Result<Vec<String>, Status> {
-        let failed = |error: io::Error| Status::aborted(format!("the download failed: {error}"));
+        let to_error = |error: io::Error| Status::aborted(format!("the download failed: {error}"));
         let table = cursor.end.selection.clone().unwrap_or_default().table();
         let schema = columns(table, cursor.level);
         let columns = schema.iter().map(Column::from).collect();
         let out = BufWriter::with_capacity(CHUNK_BYTES, self);
-        let mut writer = TableWriter::new(format, columns, out).map_err(failed)?;
+        let mut writer = TableWriter::new(format, columns, out).map_err(to_error)?;
         let mut next = Some(cursor);
         while let Some(cursor) = next {
             let page = self.runtime.block_on(self.read(cursor))?;
             self.rows.fetch_add(page.rows.len() as u64, Relaxed);
             self.progress.store(page.progress().to_bits(), Relaxed);
-            writer.write_page(&page.rows).map_err(failed)?;
-            self.send(Ok(self.message(&[]))).map_err(failed)?;
+            writer.write_page(&page.rows).map_err(to_error)?;
+            self.send(Ok(self.message(&[]))).map_err(to_error)?;
             next = page.next;
         }
-        writer.finish().map_err(failed)
+        writer.finish().map_err(to_error)
     }
 
     /// Reads a page, and waits out a change of owner.

@@ -23,8 +23,7 @@ pub(super) struct Page {
 impl Page {
     /// Customers are read in the order of their hashes, which are evenly spread.
     pub fn progress(&self) -> f64 {
-        let next = self.next.as_ref();
-        next.map_or(1.0, |next| next.place.customer as f64 / u64::MAX as f64)
+        self.next.as_ref().map_or(1.0, |next| next.place.customer as f64 / u64::MAX as f64)
     }
 }
 

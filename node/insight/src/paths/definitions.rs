@@ -33,7 +33,7 @@ pub(crate) async fn publish(
             change: Some(change),
         }))
     };
-    let judged = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+    let commit = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
         let paths = now.paths.get(space, &name);
         let last = paths.and_then(|paths| paths.versions.last());
         if last.is_some_and(|last| last.text == request.text) {
@@ -51,7 +51,7 @@ pub(crate) async fn publish(
             note: request.note.clone(),
         })))
     });
-    let position = judged.await.map_err(errors::not_changed)?;
+    let position = commit.await.map_err(errors::not_changed)?;
 
     // Wait for the shards, so that the caller's next signal is recorded.
     lagging(api, position, call.until).await;
@@ -80,7 +80,7 @@ pub(crate) async fn change(
     let deletes = matches!(change, paths_change::Change::Delete(_));
 
     let mut known = true;
-    let judged = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
+    let commit = api.catalog.change(actor(&request.actor)?, call.left(), |now| {
         let paths = now.paths.get(space, name);
         known = paths.is_some();
         let same = |paths: &CatalogPaths| change == paths_change::Change::Active(paths.active);
@@ -93,7 +93,7 @@ pub(crate) async fn change(
             change: Some(change.clone()),
         })))
     });
-    let position = judged.await.map_err(errors::not_changed)?;
+    let position = commit.await.map_err(errors::not_changed)?;
     if !known {
         return Err(missing(name));
     }

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_keeps_the_short_properties_of_the_data_that_it_reads_anyway() {
+    fn short_properties_become_extra_columns_if_their_data_is_already_read() {
         let data = vec![
             field("device", "text", "phone"),
             field(r#"["Due date"]"#, "text", "2030-01-01"),

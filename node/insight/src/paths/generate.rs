@@ -59,7 +59,7 @@ fn written(
     query: &Query,
     all: &Log,
 ) -> Result<v1::PathDraftResponse, Status> {
-    let narrowed = report::narrowed(all, query).map_err(|wrong| not_made(&wrong))?;
+    let narrowed = report::narrowed(all, query).map_err(|error| not_made(&error))?;
     let log = narrowed.as_ref().unwrap_or(all);
     let along = match (&request.paths[..], request.top) {
         ([], 0) => Along::Top(TOP),

@@ -61,12 +61,12 @@ pub(crate) async fn validate(text: &str, field: &'static str) -> Result<Definiti
     reading(move || read().map_err(|why: String| errors::invalid_field(field, why))).await
 }
 
-pub(crate) fn not_made(wrong: &ReportError) -> Status {
-    let field = match wrong {
+pub(crate) fn not_made(error: &ReportError) -> Status {
+    let field = match error {
         ReportError::Unknown { .. } => "report",
         _ => "config",
     };
-    errors::invalid_field(field, wrong.to_string())
+    errors::invalid_field(field, error.to_string())
 }
 
 /// Parses the variables' expressions, which can be slow.

@@ -88,11 +88,11 @@ pub(crate) async fn reports(
     let answers: Vec<_> = answers.collect();
 
     let mut results = Vec::new();
-    let mut room = limits::REPORT_BYTES;
+    let mut remaining = limits::REPORT_BYTES;
     for answer in join_all(answers).await {
         let answer = match answer {
-            Ok(response) if response.report.len() <= room => {
-                room -= response.report.len();
+            Ok(response) if response.report.len() <= remaining => {
+                remaining -= response.report.len();
                 Ok(response)
             }
             Ok(_) => {
@@ -222,7 +222,7 @@ async fn prepare(
         "" => "all",
         name => name,
     };
-    report::check(report).map_err(|wrong| super::not_made(&wrong))?;
+    report::check(report).map_err(|error| super::not_made(&error))?;
 
     let mut columns = columns(&query, journey.as_deref());
     if is_stages && query.measure.is_some() {

@@ -17,8 +17,7 @@ use tonic::{Code, Status};
 
 /// Whether the traces for a request include the start times of events.
 fn has_start(request: &v1::TracesRequest) -> bool {
-    let keys = request.keys.as_ref();
-    request.journey.is_empty() && keys.is_some_and(|keys| !keys.start.is_empty())
+    request.journey.is_empty() && request.keys.as_ref().is_some_and(|keys| !keys.start.is_empty())
 }
 
 /// The expressions of a request's variables.

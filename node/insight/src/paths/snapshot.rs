@@ -100,7 +100,7 @@ impl Snapshot {
                     self.view(&View { definition, ..view.clone() }, columns)
                 }),
             };
-            let mut found = found.map_err(|wrong| not_made(&wrong))?;
+            let mut found = found.map_err(|error| not_made(&error))?;
 
             let warnings = match report.as_str() {
                 "warnings" => Some(&mut found),

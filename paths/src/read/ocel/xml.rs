@@ -71,19 +71,19 @@ impl<R: BufRead> XmlParts<R> {
                 Piece::End => return Ok(None),
             };
 
-            let wrong = |text: String| Err(Error::new(tag.line, text));
+            let to_error = |text: String| Err(Error::new(tag.line, text));
             match (depth, self.list, tag.name()) {
                 (0, _, "log") => {}
                 (0, _, other) => {
-                    return wrong(format!(
+                    return to_error(format!(
                         "not a valid OCEL file: found <{other}>, expected <log>"
                     ));
                 }
                 (LOG, _, "trace" | "extension" | "classifier") => {
-                    return wrong("expected an OCEL file but found XES".to_owned());
+                    return to_error("expected an OCEL file but found XES".to_owned());
                 }
                 (LOG, _, "global") => {
-                    return wrong("the file is OCEL 1.0 or XES, expected OCEL 2.0".to_owned());
+                    return to_error("the file is OCEL 1.0 or XES, expected OCEL 2.0".to_owned());
                 }
                 (LOG, _, name) => match list(name) {
                     Some(list) if !empty => self.list = list,

@@ -108,7 +108,7 @@ fn an_event_counts_once_in_each_case_whose_object_it_names() {
 }
 
 #[test]
-fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
+fn invalid_or_truncated_ocel_is_rejected_with_a_line_number() {
     let long = format!("{{\"events\": [\n\"{}", "long ".repeat(4 << 20));
     let cases = [
         ("", "line 1: the file is empty, expected an event log in OCEL"),
@@ -155,7 +155,7 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
 }
 
 #[test]
-fn an_oversized_xml_value_is_refused_before_its_end() {
+fn an_oversized_xml_value_is_rejected_before_it_is_fully_read() {
     let value = format!("{}&amp;", "x".repeat(1 << 20)).repeat(17);
     let log = format!("<log><events><event><attributes><attribute name=\"note\">{value}");
     let error =

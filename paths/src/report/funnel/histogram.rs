@@ -34,10 +34,10 @@ const STANDARD: [f64; 17] = [
 
 /// Returns `None` if the histogram is turned off.
 pub(super) fn report(
-    asked: &Histogram,
+    options: &Histogram,
     durations: &mut [i64],
 ) -> Result<Option<TimeToConvert>, ReportError> {
-    let bounds = match asked {
+    let bounds = match options {
         Histogram::Standard(false) => return Ok(None),
         Histogram::Standard(true) => &STANDARD[..],
         Histogram::Bounds(bounds) => bounds,
@@ -65,7 +65,7 @@ pub(super) fn report(
         })
         .collect();
 
-    if matches!(asked, Histogram::Standard(_)) {
+    if matches!(options, Histogram::Standard(_)) {
         let is_used = |bin: &DurationBin| bin.cases > 0;
         bins.truncate(bins.iter().rposition(is_used).map_or(0, |last| last + 1));
         bins.drain(..bins.iter().position(is_used).unwrap_or_default());

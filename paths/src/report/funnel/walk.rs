@@ -44,9 +44,13 @@ pub(crate) struct Walker {
 }
 
 impl Walker {
-    pub fn new(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Walker, ReportError> {
-        let count = asked.steps.len();
-        let windows = asked.step_windows_s.len();
+    pub fn new(
+        scope: Scope<'_>,
+        options: &Funnel,
+        mode: FunnelMode,
+    ) -> Result<Walker, ReportError> {
+        let count = options.steps.len();
+        let windows = options.step_windows_s.len();
 
         let invalid = |why: String| Err(ReportError::Invalid(format!("funnel: {why}")));
         if windows > 0 && windows + 1 != count {
@@ -55,31 +59,32 @@ impl Walker {
                  use null for a step without a limit"
             ));
         }
-        if asked.step_windows_s.iter().flatten().any(|seconds| *seconds < 0.0) {
+        if options.step_windows_s.iter().flatten().any(|seconds| *seconds < 0.0) {
             return invalid("`step_windows_s` cannot be negative".to_owned());
         }
-        let has_conditions = asked.steps.iter().any(|step| !step.where_.is_empty());
+        let has_conditions = options.steps.iter().any(|step| !step.where_.is_empty());
         if count > MAX_STEPS
-            && (windows > 0 || has_conditions || asked.by.is_some() || asked.over.is_some())
+            && (windows > 0 || has_conditions || options.by.is_some() || options.over.is_some())
         {
             return invalid(format!(
                 "`step_windows_s`, `where`, `by` and `over` support at most {MAX_STEPS} steps"
             ));
         }
-        if matches!(asked.split_at, SplitAt::Step(step) if step > count) {
+        if matches!(options.split_at, SplitAt::Step(step) if step > count) {
             return invalid(format!("`split_at` is beyond the last step, which is {count}"));
         }
-        if asked.split_at != SplitAt::First && !matches!(asked.by, None | Some(By::Property(_))) {
+        if options.split_at != SplitAt::First && !matches!(options.by, None | Some(By::Property(_)))
+        {
             return invalid("`split_at` needs a property in `by`, such as event.source".to_owned());
         }
         let timed = mode == FunnelMode::Window;
-        if timed && !asked.has_window() {
+        if timed && !options.has_window() {
             return invalid("the mode `window` needs `window_s` or `step_windows_s`".to_owned());
         }
 
         let micros = |seconds: &Option<f64>| seconds.map(|seconds| (seconds * 1e6) as i64);
-        let step_windows = asked.step_windows_s.iter().filter(|_| timed);
-        let steps = asked.steps.iter().enumerate().map(|(at, step)| match at {
+        let step_windows = options.step_windows_s.iter().filter(|_| timed);
+        let steps = options.steps.iter().enumerate().map(|(at, step)| match at {
             0 => Events::new(scope.log, step).selected(scope),
             _ => Events::new(scope.log, step),
         });
@@ -88,7 +93,7 @@ impl Walker {
             starts: Vec::new(),
             strict: mode == FunnelMode::Strict,
             merges_repeats: scope.query.merges_repeats,
-            window: micros(&asked.window_s).filter(|_| timed),
+            window: micros(&options.window_s).filter(|_| timed),
             step_windows: step_windows.map(micros).collect(),
             exits: (timed || scope.query.ends.is_some()).then(|| scope.exits()),
             as_of: scope.as_of,

@@ -183,8 +183,8 @@ fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) 
 }
 
 fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
-    let asked = scope.query.attribution.clone().unwrap_or_default();
-    let channels = Channels::new(scope, &asked)?;
+    let options = scope.query.attribution.clone().unwrap_or_default();
+    let channels = Channels::new(scope, &options)?;
     let Some(channels @ Channels { measure: Some(measure), .. }) = &channels else {
         return Ok(Vec::new());
     };
@@ -281,7 +281,7 @@ mod tests {
     use super::has_word;
 
     #[test]
-    fn a_currency_must_be_a_whole_word_of_the_name() {
+    fn a_currency_code_matches_only_a_whole_word_of_a_measure_name() {
         for name in ["event.net_eur", "netEur", "netEUR", "eurNet", "EURNet"] {
             assert!(has_word(name, "EUR"), "{name}");
         }

@@ -58,7 +58,7 @@ fn calm() -> v1::ClusterStatus {
 }
 
 #[test]
-fn a_calm_cluster() {
+fn the_status_of_a_healthy_cluster_lists_its_nodes_and_no_problems() {
     let expected = [
         "cluster c1 as node 2 (host2) sees it, 2026-11-22T12:00:03Z",
         "layout 3; the catalog is owned by node 1 (host1), at 1,234, voters 1, 2",
@@ -73,7 +73,7 @@ fn a_calm_cluster() {
 }
 
 #[test]
-fn every_trouble_of_a_shard_is_shown() {
+fn the_status_shows_every_problem_of_a_shard() {
     let mut status = calm();
     let mut closed = shard(0, 1, &[1, 2], &[1, 2]);
     closed.replicas[1].role = "closed".into();
@@ -96,7 +96,7 @@ fn every_trouble_of_a_shard_is_shown() {
 }
 
 #[test]
-fn a_plan_is_its_moves_in_order_and_the_load_before_and_after() {
+fn a_plan_shows_its_moves_in_order_and_node_loads_before_and_after() {
     let load = |node, owns, replicas| v1::NodeLoad { node, owns, replicas };
     let with_moves = v1::PlanResponse {
         layout: 4,
@@ -124,7 +124,7 @@ fn a_plan_is_its_moves_in_order_and_the_load_before_and_after() {
 }
 
 #[test]
-fn a_verdict_tells_what_differs_from_what_was_not_heard() {
+fn verification_distinguishes_differing_replicas_from_unresponsive_ones() {
     let hash = |node, hash: &str| v1::ReplicaHash {
         node,
         hash: hash.into(),
@@ -163,7 +163,7 @@ fn a_verdict_tells_what_differs_from_what_was_not_heard() {
 }
 
 #[test]
-fn only_what_changed_is_shown() {
+fn a_status_diff_lists_only_the_changes() {
     let old = calm();
     assert_eq!(differences(&old, &old), Vec::<String>::new());
 

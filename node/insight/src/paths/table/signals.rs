@@ -87,8 +87,8 @@ fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages
 
 fn add_email(writer: &mut Writer<'_>, email: &messages::Row) {
     for (name, text) in &email.fields {
-        let is_it = |column: &&Column| matches!(column, Column::Field(field) if field == name);
-        if let Some(column) = writer.event_columns.iter().position(is_it) {
+        let is_match = |column: &&Column| matches!(column, Column::Field(field) if field == name);
+        if let Some(column) = writer.event_columns.iter().position(is_match) {
             writer.rows.set(column, writer.log.value(text));
         }
     }
@@ -224,11 +224,11 @@ impl<'a> Naming<'a> {
                 .iter()
                 .any(|&(other, index)| other == stage && text(index) == Some("true"))
         };
-        let marks = self.source.marks.as_ref();
-        let marked = marks.and_then(|marks| match marks.marked(&kind, holds) {
-            Cow::Owned(marked) => Some(marked),
-            Cow::Borrowed(_) => None,
-        });
+        let marked =
+            self.source.marks.as_ref().and_then(|marks| match marks.marked(&kind, holds) {
+                Cow::Owned(marked) => Some(marked),
+                Cow::Borrowed(_) => None,
+            });
 
         let start = text(self.start).and_then(|text| Time::parse(text).ok());
         Some((marked.map_or(kind, Cow::Owned), start.map(|start| start.0)))
