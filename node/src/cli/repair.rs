@@ -74,17 +74,26 @@ async fn inspect_and_apply(config: &Config, args: &RepairArgs) -> Result<Finding
         findings.mendable = copies.healthy || findings.is_mended_by_truncation();
         findings.peers = Some(copies);
     }
+    if args.apply && args.truncate && findings.mendable && truncation::is_marked(dir) {
+        truncation::unmark(dir)
+            .map_err(|error| io_error("deleting the marker of a truncated log", dir, &error))?;
+        findings.applied.push(
+            "the node no longer waits for absent peers; signals that only they have will be lost"
+                .to_owned(),
+        );
+    }
     if !args.apply || findings.whole || !findings.mendable {
         return Ok(findings);
     }
 
-    findings.applied = match &findings.peers {
+    let done = match &findings.peers {
         Some(copies) if copies.healthy => {
             vec![set_everything_aside(dir, folder, &copies.answered)?]
         }
         Some(_) => truncate_until_peers_return(dir, &findings)?,
         None => repair_alone(dir, &findings)?,
     };
+    findings.applied.extend(done);
     Ok(findings)
 }
 

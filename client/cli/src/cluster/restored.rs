@@ -234,7 +234,7 @@ pub(super) async fn release(
         None => return Err(CliError::no("this cluster was not restored")),
         Some(restore) if restore.suspended => {
             return Err(CliError::no(
-                "the cluster is suspended; run `sojourn cluster begin-restored --hold` first",
+                "the cluster is suspended; run `sojourn cluster begin-restored --hold --review-changes` first",
             ));
         }
         Some(restore) => restore.consent_until.max(restore.at),

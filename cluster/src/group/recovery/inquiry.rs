@@ -81,10 +81,12 @@ impl Inquiry {
     }
 
     /// The peers that have not answered yet, or are ahead of a log that ends at `own_last`.
+    /// Without a time limit, the others are asked too: only their votes for a new leader can end
+    /// the wait for a silent peer.
     pub(super) fn peers_to_ask(&self, own_last: Option<LogId>) -> Vec<NodeId> {
         self.witnesses
             .iter()
-            .filter(|(_, witness)| !witness.is_matched_by(own_last))
+            .filter(|(_, witness)| !self.has_time_limit || !witness.is_matched_by(own_last))
             .map(|(peer, _)| *peer)
             .collect()
     }

@@ -19,7 +19,13 @@ pub fn mark(dir: &Path) -> io::Result<()> {
     write_durably(dir, MARKER, "This node waits for its peers to send the entries that it lost.")
 }
 
-pub(crate) fn is_marked(dir: &Path) -> bool {
+/// # Errors
+/// There is no marker, or it cannot be deleted.
+pub fn unmark(dir: &Path) -> io::Result<()> {
+    std::fs::remove_file(dir.join(MARKER))
+}
+
+pub fn is_marked(dir: &Path) -> bool {
     dir.join(MARKER).exists()
 }
 

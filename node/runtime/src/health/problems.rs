@@ -127,7 +127,8 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             Kind::Suspended,
             Unavailable,
             text,
-            "stop the old cluster, then run `sojourn cluster begin-restored`, with --hold if signals will be resent",
+            "stop the old cluster, then run `sojourn cluster begin-restored`, with --hold if signals \
+             will be resent, and --review-changes to keep outdated hooks and endpoints out of use",
         );
     }
 
@@ -287,21 +288,24 @@ fn of_certificates(node: &NodeStatus, now: i64, problems: &mut Problems) {
         (
             "the certificate",
             node.certificate_until,
+            Degraded,
             "replace its files; the node reloads them without a restart",
         ),
         (
             "a CA certificate",
             node.ca_certificate_until,
+            Notice,
             "renew the authority in `listen.peer_tls.ca` or `listen.tls.client_ca`; the node reloads it without a restart",
         ),
     ];
-    for (what, until, advice) in certificates {
+    for (what, until, level_before_expiry, advice) in certificates {
         if until == 0 || until >= now + CERTIFICATE_WARNING {
             continue;
         }
         let expires = if until < now { "expired" } else { "expires" };
         let text = format!("{what} of {} {expires} on {}", label(node), date(until));
-        problems.add(Kind::Certificate, Degraded, text, advice);
+        let level = if until < now { Degraded } else { level_before_expiry };
+        problems.add(Kind::Certificate, level, text, advice);
     }
 }
 

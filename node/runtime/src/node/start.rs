@@ -267,7 +267,9 @@ impl<'a> Startup<'a> {
         };
         if host_config.is_log_truncated {
             tracing::warn!(
-                "`sojourn repair` has truncated the log; start the other nodes, because this one waits for their entries"
+                "`sojourn repair` has truncated the log; start the other nodes, because this one \
+                 waits for their entries; to continue without a lost node and accept losing \
+                 signals, stop this one and run `sojourn repair --truncate --apply`"
             );
         }
 

@@ -20,8 +20,12 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
         writeln!(out, "identity: damaged: {what}")?;
     } else if let Some(what) = &findings.stopped_by {
         writeln!(out, "the node last stopped with: {what}")?;
+        writeln!(
+            out,
+            "  if you have corrected that since, start the node instead of repairing it"
+        )?;
     }
-    write_log(&findings.log, is_alone, out)?;
+    write_log(&findings.log, findings.healthy_peers().is_none(), out)?;
     write_checkpoints(&findings.checkpoints, is_alone, out)?;
     write_history(&findings.history, is_alone, out)?;
 
@@ -32,7 +36,7 @@ fn write_report(findings: &Findings, apply_command: &str, out: &mut String) -> R
     }
 }
 
-fn write_log(log: &Log, is_alone: bool, out: &mut String) -> Result {
+fn write_log(log: &Log, would_truncate: bool, out: &mut String) -> Result {
     writeln!(out, "log: {} files, {} bytes of valid records", log.files, log.good_bytes)?;
     for torn in &log.torn {
         writeln!(
@@ -55,7 +59,7 @@ fn write_log(log: &Log, is_alone: bool, out: &mut String) -> Result {
         damage.offset,
         damage.what
     )?;
-    if !is_alone {
+    if !would_truncate {
         return Ok(());
     }
     if !damage.can_be_cut {
@@ -136,7 +140,9 @@ fn write_without_healthy_peers(
     if !findings.applied.is_empty() {
         writeln!(
             out,
-            "start this node and the others: it waits for them, and gets the removed entries back"
+            "start this node and the others: it waits for them, and gets back the entries that they hold\n\
+             if a shard had no other replica, resend its recent signals\n\
+             once the cluster is healthy, delete the .damaged files, which would hold up erasures"
         )?;
     } else if findings.mendable {
         writeln!(
@@ -182,10 +188,10 @@ fn write_local_repair(findings: &Findings, apply_command: &str, out: &mut String
     for done in &findings.applied {
         writeln!(out, "{done}")?;
     }
-    if findings.whole {
-        writeln!(out, "nothing is damaged, and nothing was changed")
-    } else if !findings.applied.is_empty() {
+    if !findings.applied.is_empty() {
         writeln!(out, "start the node again")
+    } else if findings.whole {
+        writeln!(out, "nothing is damaged, and nothing was changed")
     } else if findings.mendable {
         writeln!(
             out,

@@ -66,6 +66,21 @@ fn recovery_waits_five_seconds_for_a_peer_that_is_down() {
 }
 
 #[test]
+fn a_replica_with_a_truncated_log_follows_a_leader_elected_without_the_absent_node() {
+    let mut inquiry = Inquiry::new(1, &BTreeSet::from([2, 3, 4]));
+    inquiry.wait_without_limit();
+    round(&mut inquiry, Some(follower(entry(9))), Some(follower(entry(9))));
+    assert_eq!(inquiry.peers_to_ask(entry(9)), [2, 3, 4]);
+
+    let vote = Vote::new_committed(5, 2);
+    assert!(!inquiry.may_follow(vote.leader_id));
+
+    let supporter = || Some(Presence { vote, ..follower(entry(9)) });
+    round(&mut inquiry, supporter(), supporter());
+    assert!(inquiry.may_follow(vote.leader_id));
+}
+
+#[test]
 fn a_replica_with_a_truncated_log_waits_until_an_absent_peer_returns() {
     let mut inquiry = inquiry();
     inquiry.wait_without_limit();

@@ -70,8 +70,10 @@ pub(super) fn find(cluster: &ClusterState, coverage: &Coverage) -> Gaps {
             outdated.push(number);
         }
         // With a single survivor, every shard is in doubt, and an idle one would set the time far
-        // back.
-        if !is_current || coverage.survivors.len() > 1 {
+        // back. Its replicas all ran until the node stopped, provided that they are current and
+        // whole.
+        let is_whole = shard.holders.iter().any(|holder| !holder.was_truncated);
+        if !is_current || !is_whole || coverage.survivors.len() > 1 {
             gaps.complete_until = gaps.complete_until.min(shard.last_at);
         }
     }

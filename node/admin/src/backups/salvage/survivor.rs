@@ -5,7 +5,7 @@ use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::history::Store;
 use sojourn_engine::shard::machine::ShardMachine;
-use sojourn_node_runtime::folder::{Folder, copy_durably};
+use sojourn_node_runtime::folder::{Folder, copy_durably, truncation};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -61,6 +61,7 @@ impl Survivor {
         .map_err(|e| damaged(e.to_string()))?;
         let was_truncated = !host.report().torn.is_empty()
             || was_repaired(&dir.join("log"))
+            || truncation::is_marked(&dir)
             || host.has_lost_entries();
         Ok(Survivor { dir, was_truncated, node: folder.node, history: Arc::new(history), host })
     }

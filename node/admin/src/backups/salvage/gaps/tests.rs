@@ -56,6 +56,17 @@ fn a_shard_without_a_majority_is_complete_only_until_its_last_change() {
 }
 
 #[test]
+fn a_sole_survivor_with_a_truncated_log_is_complete_only_until_its_oldest_shard() {
+    let cluster = five_nodes(&[&[1, 2, 3], &[1, 2, 3]]);
+    let mut found = coverage(&[1], &[(&[1], 7), (&[1], 57)]);
+    for shard in found.shards.iter_mut().flatten() {
+        shard.holders[0].was_truncated = true;
+    }
+
+    assert_eq!(find(&cluster, &found).complete_until, 7);
+}
+
+#[test]
 fn a_replica_with_a_truncated_log_does_not_count_towards_a_majority() {
     let cluster = five_nodes(&[&[1, 2, 4]]);
     let mut found = coverage(&[1, 2, 3], &[(&[1, 2], 7)]);
