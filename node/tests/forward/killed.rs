@@ -120,6 +120,7 @@ async fn signals_in_flight_to_a_killed_owner_have_an_unknown_outcome_and_are_saf
                     },
                     None => panic!("an empty answer"),
                 }
+
                 if answered == 100 {
                     owner.child.kill().unwrap();
                     owner.child.wait().unwrap();

@@ -240,12 +240,14 @@ impl StreamReader {
                         Err(reply) => responder.give(reply),
                     }
                 }
+
                 // The client may have new credentials, so let it send this signal again on a
                 // new stream.
                 Err(status) if status.code() == Code::Unauthenticated => {
                     let _ = acks_tx.send(Err(status)).await;
                     return;
                 }
+
                 Err(status) => {
                     api.metrics.invalid();
                     let result = Some(refused(&status));

@@ -171,6 +171,7 @@ pub(super) async fn choices(
     else {
         return Ok(Vec::new());
     };
+
     let wanted = CountMembers { batch: batch.number, ..of_broadcast(&state, broadcast)? };
     // Another attempt would commit the lists again, so the count continues for as long as it is
     // needed.
@@ -185,6 +186,7 @@ pub(super) async fn choices(
             result => break result?,
         }
     };
+
     reading(move || Ok(once::choose(answers))).await
 }
 

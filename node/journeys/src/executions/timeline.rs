@@ -257,6 +257,7 @@ fn is_of(
 ) -> bool {
     use sojourn_journey::executions::event::EventKind as Event;
     use stored::cause::Cause;
+
     let mut events =
         decision.parts.iter().filter(|p| concerns(p)).flat_map(|p| &p.events).map(|e| &e.what);
     match kind {

@@ -409,6 +409,7 @@ fn check_replication(status: &ClusterStatus, away: &[u64], problems: &mut Proble
         .is_some_and(|c| matches!(c.state(), v1::ChangeState::Running | v1::ChangeState::Paused));
     const APPLY: &str =
         "preview the repair with `sojourn cluster plan`, and start it with `sojourn cluster apply`";
+
     if let Some(least) = under_replicated(status).map(sound).min() {
         let count = under_replicated(status).count();
         let wanted = wanted_replicas(status);

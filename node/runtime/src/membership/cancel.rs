@@ -65,7 +65,7 @@ pub async fn as_it_is(
 
     let mut unasked = Vec::new();
     let mut shards = Vec::new();
-    for number in 0..now.shards() {
+    for number in 0..current.shards() {
         let wanted = current.voters(ShardId(number)).to_vec();
         let (voters, candidates) = match settled.remove(&number) {
             None => {

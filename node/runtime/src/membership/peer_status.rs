@@ -104,6 +104,7 @@ async fn ask(
                     within_ms: WAIT.as_millis() as u32,
                     level: NEWEST_LEVEL,
                 };
+
                 let mut client = NodesClient::new(channel);
                 match tokio::time::timeout(WAIT + LATE, client.status(request)).await {
                     Ok(Ok(answer)) => {
