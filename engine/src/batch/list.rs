@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn results_count_once_however_many_reasons_they_have() {
+    fn repeated_batch_results_count_once_and_excess_reasons_are_dropped() {
         let mut lists = Lists::default();
         apply(&mut lists, pages(1, 1, 1_000).remove(0));
         let refused = |n| BatchVerdict {

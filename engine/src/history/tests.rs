@@ -158,7 +158,7 @@ fn damage_to_any_file_is_reported_or_harmless() {
 }
 
 #[test]
-fn only_an_interrupted_creation_is_restarted() {
+fn a_store_is_recreated_only_if_its_creation_was_interrupted() {
     let folder = tempfile::tempdir().expect("a folder");
     let dir = folder.path().join("history");
     std::fs::create_dir_all(dir.join("keyspaces/0")).expect("makes");

@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lists_stay_within_their_limit_and_the_newest_is_kept() {
+    fn the_old_id_cache_stays_within_its_byte_limit_and_keeps_the_newest_list() {
         let mut cache = OldIds::default();
         for n in 0..100_u64 {
             let hash = n * 7 % 40;

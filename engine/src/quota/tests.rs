@@ -38,7 +38,7 @@ fn a_day_ends_at_local_midnight_even_when_the_clocks_change() {
 }
 
 #[test]
-fn changing_the_time_zone_back_and_forth_gains_no_day() {
+fn changing_the_time_zone_does_not_reset_a_daily_quota() {
     let meters = synced();
     let now = at("2026-03-01T20:00:00Z");
     allowance(&meters, "Asia/Tokyo").count(Daily::Moves, 3, now);
@@ -90,7 +90,7 @@ fn busy_nodes_share_the_signal_rate() {
 }
 
 #[test]
-fn usage_from_the_future_blocks_nothing() {
+fn future_dated_usage_does_not_count_towards_todays_quota() {
     let wrong = at("2026-04-01T12:00:00Z");
     let now = at("2026-03-01T12:00:00Z");
     let meters = synced();

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_gets_all_changes_or_none() {
+    fn the_journal_returns_nothing_if_any_requested_change_was_dropped() {
         let mut journal = Journal::<char, 2>::starting_after(4);
         assert_eq!((journal.after(3), journal.after(4)), (None, Some(vec![])));
         for (index, change) in [(5, 'a'), (5, 'b'), (7, 'c')] {

@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_later_removal_by_the_same_cluster_lifts_an_entry() {
+    fn a_restored_suppression_is_lifted_only_by_a_later_removal_in_the_same_cluster() {
         type Steps = &'static [(u64, i64, char)];
         let rows: [(bool, Steps, Steps, bool); 11] = [
             (false, &[(12, 22, '-'), (11, 21, '+')], &[], false),

@@ -67,7 +67,7 @@ fn a_jump_is_followed_only_if_a_majority_keeps_it() {
 }
 
 #[test]
-fn short_jumps_do_not_add_up() {
+fn repeated_short_lived_clock_jumps_are_never_adopted() {
     let mut trust = running();
     for start in [10, 20, 30] {
         assert_eq!(compare(&mut trust, start, &[DAY], 1), None);

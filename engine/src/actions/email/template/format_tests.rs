@@ -26,7 +26,7 @@ fn a_legacy_template_keeps_its_syntax_and_gets_a_warning() {
 }
 
 #[test]
-fn an_earlier_layout_has_no_language_line() {
+fn a_legacy_layout_treats_a_language_header_as_body_text() {
     let text = "Layout: brand\nSubject: Hi\n\nA";
     let layout = "Language: English\n{{ content }}";
     let content = fill_as(Syntax::Placeholders, text, layout, "").expect("content");

@@ -67,7 +67,7 @@ fn a_layout_can_be_a_whole_document() {
 }
 
 #[test]
-fn a_button_reads_well_in_the_text_part() {
+fn a_button_becomes_its_label_and_url_in_the_text_part() {
     for (body, value, expected) in [
         ("[Go]($){.button}", "https://x.test/", "Go: https://x.test/"),
         ("[**Go!**]($){.button} today", "https://x.test/", "Go! https://x.test/\ntoday"),
