@@ -89,7 +89,7 @@ fn decode(bytes: &[u8], size: usize) -> Result<CatalogParts, String> {
 }
 
 #[test]
-fn streaming_keeps_the_bytes_and_hash_of_the_whole_message() {
+fn a_catalog_streamed_in_chunks_keeps_its_bytes_and_hash() {
     for catalog in [stored::Catalog::default(), stored_catalog(8, 70)] {
         let bytes = catalog.encode_to_vec();
         for size in [1, 7, 1 << 20] {

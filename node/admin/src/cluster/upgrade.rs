@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_to_a_later_version_is_not_finished_while_this_one_runs() {
+    fn an_upgrade_cannot_finish_while_a_node_runs_the_earlier_version() {
         let ours = NEWEST_LEVEL;
         let later = NEWEST_LEVEL + 1;
         let found = obstacles(ours, &[node(1, ours, true), node(2, later, true)]);

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gap_counts_only_if_the_backup_does_not_cover_it() {
+    fn a_gap_in_the_consent_log_is_reported_unless_the_backup_covers_it() {
         let spans = [(0, 5), (3, 8), (4, 6), (10, 12)].map(|(after, up_to)| ConsentSpan {
             after,
             up_to,
