@@ -481,7 +481,7 @@ fn a_pivot_uses_its_time_zone_and_groups_excess_rows_into_a_remainder() {
 }
 
 #[test]
-fn versions_of_a_journey_are_distinguished() {
+fn cases_can_be_grouped_and_filtered_by_journey_version() {
     let mut log = LogBuilder::default();
     let number = log.activity("bought").expect("no reserved name");
     let mut rows = CaseRows::default();

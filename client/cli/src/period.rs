@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_zone_is_never_ignored() {
+    fn a_time_with_a_named_zone_is_rejected_unless_it_has_an_offset() {
         assert!("2026-12-01T10:00[Europe/Paris]".parse::<TimeArg>().is_err());
         let exact: TimeArg = "2026-12-01T10:00+01:00[Europe/Paris]".parse().unwrap();
         assert_eq!(exact.micros(&TimeZone::UTC), micros("2026-12-01T09:00:00Z"));

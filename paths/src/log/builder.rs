@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn an_update_leaves_no_value_of_a_removed_case() {
+    fn removing_a_case_drops_the_property_values_that_only_it_used() {
         let mut log = LogBuilder::default();
         log.variables(["coupon".to_owned()]);
         log.constants(["country".to_owned()]);

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_follow_the_local_calendar() {
+    fn due_times_follow_daylight_saving_and_short_months() {
         for (every, day, at, now, next) in [
             ("day", 0, "8:00", "2026-03-28T07:00Z", "2026-03-29T06:00Z"),
             ("day", 0, "02:30", "2026-03-28T12:00Z", "2026-03-29T01:30Z"),
