@@ -1,5 +1,6 @@
 // Parses text for which there is no structured field: stored errors, and responses from older nodes during an upgrade.
 import { type TimelineEntry, type Way, Way_State } from "../generated/sojourn/v1/executions_pb";
+import type { EndpointState } from "../generated/sojourn/v1/journeys_pb";
 import type { Event } from "../generated/sojourn/v1/types_pb";
 
 /** Fills in the fields that nodes up to 0.3.0 give only as text. */
@@ -20,6 +21,13 @@ export function decodeActionError(message: string): { error: string; missing?: s
   const error = message.replace(/^action not owed: /, "");
   return { error, missing: /^(.*) (?:has never arrived|is not set)$/s.exec(error)?.[1] };
 }
+
+/**
+ * Whether an endpoint is disabled until an operator decides whether to keep its restored definition. Only the reason
+ * from the engine's `disabled_by_restore` says so.
+ */
+export const awaitsRestoreDecision = ({ disabled, error }: EndpointState) =>
+  disabled && error.includes("`sojourn cluster restored`");
 
 /** Whether an action was skipped because it belongs to imported history. Only the stored reason says so. */
 export const isImportSkip = ({ what }: Event) =>

@@ -4,6 +4,7 @@ import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Tab
 import { number } from "../../format/numbers";
 import { at as atTime } from "../../format/times";
 import { Breaker, type Endpoint, type EndpointState, Journeys, useRead } from "../../api";
+import { awaitsRestoreDecision } from "../../api/core/legacy";
 import { DeleteEndpoint, PutEndpoint } from "./endpoint";
 import { FailedActions } from "./failed";
 import style from "./settings.module.css";
@@ -25,7 +26,8 @@ export function StateTag({ state }: { state: EndpointState | undefined }) {
   const closed = state.breaker === Breaker.CLOSED;
   const details = [
     ...(state.failingSince === undefined ? [] : [`since ${moment(state.failingSince)}`]),
-    ...(state.disabled ? ["save it again to resume deliveries"] : []),
+    // After a restore, saving could send data to a receiver that was removed on purpose.
+    ...(state.disabled && !awaitsRestoreDecision(state) ? ["save it again to resume deliveries"] : []),
     ...(state.openUntil === undefined ? [] : [`next attempt ${moment(state.openUntil)}`]),
   ];
   return (
