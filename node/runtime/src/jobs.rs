@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_job_that_returns_is_finished() {
+    async fn a_job_that_returns_is_neither_restarted_nor_reported_as_failed() {
         let mut jobs = Jobs::default();
         let runs = Arc::new(Mutex::new(0));
         jobs.spawn(Job::restartable("once", &runs, |runs| async move {

@@ -352,7 +352,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = Token { filter: Hex(0x2d06800538d394c2), shard: 0, index: 10, sub: 0 };
         page_token::assert_text(token, "2d06800538d394c2.0.10.0");
     }

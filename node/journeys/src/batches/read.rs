@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         page_token::assert_text(Token { shard: 12, index: 1_000 }, "12.1000");
     }
 }

@@ -344,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let request =
             v1::ListCustomersRequest { workspace: "default".into(), ..Default::default() };
         let search = Search::new(&request).unwrap();

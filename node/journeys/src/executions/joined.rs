@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let record = |hash, token: &str| RecordToken { hash: Hex(hash), token: token.to_owned() };
         let token = Token {
             filter: Hex(0xa77209e86912db15),

@@ -320,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = Token {
             shard: 0,
             after: (0x18cb2f0c2652d0e7, 0xb144f38d50193951, 1),

@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = Token {
             without: false,
             time: -1_796_119_200_000_001,

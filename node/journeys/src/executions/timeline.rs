@@ -350,7 +350,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = Token { filter: Hex(0xa77209e86912db15), index: 5, sub: 0 };
         page_token::assert_text(token, "a77209e86912db15.5.0");
     }

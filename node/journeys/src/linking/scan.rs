@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let cursor = |shard, after| Cursor { shard, after };
         page_token::assert_text(cursor(1, None), "1.");
         page_token::assert_text(cursor(12, Some(Hex(0xabc))), "12.abc");

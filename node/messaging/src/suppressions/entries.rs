@@ -382,7 +382,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = |reason, address: &str| Token { reason, address: address.to_owned() };
         page_token::assert_text(token(4, "b@example.org"), "4:b@example.org");
         page_token::assert_text(token(1, "a:b@example.org"), "1:a:b@example.org");

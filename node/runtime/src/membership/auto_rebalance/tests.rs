@@ -71,7 +71,7 @@ fn the_grace_period_after_an_outage_equals_its_length_up_to_the_replacement_dela
 }
 
 #[test]
-fn nodes_on_one_machine_can_swap_ports() {
+fn a_node_is_not_replaced_when_another_member_on_its_machine_takes_its_port() {
     let mut cluster = cluster_of(5);
     for id in 1..=5 {
         cluster.nodes.get_mut(&id).expect("a node").name = "machine".into();
