@@ -102,7 +102,7 @@ fn a_merge_has_the_same_result_whichever_key_survives() {
 }
 
 #[test]
-fn an_earlier_purchase_does_not_disturb_a_later_one() {
+fn merging_in_an_ended_run_does_not_affect_a_later_run() {
     let allowed = Allowed { customer: false, splits: false, ..EVERYTHING };
     check(
         |random| {

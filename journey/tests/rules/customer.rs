@@ -174,7 +174,7 @@ fn the_other_instances_of_the_customer_wake_too_in_the_same_decision() {
 }
 
 #[test]
-fn a_hundred_instances_take_part_in_one_decision() {
+fn one_attribute_change_moves_a_hundred_instances_in_one_decision() {
     let mut world = World::new(&[&orders()]);
     for n in 0..100 {
         let (answer, _) = world.step("0s", &format!(r#"a.start {{"order":"o{n}"}}"#));

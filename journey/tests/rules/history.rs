@@ -271,7 +271,7 @@ fn a_row_from_during_a_live_run_moves_it_silently() {
 }
 
 #[test]
-fn rows_wait_for_a_hold_and_stay_silent_afterwards() {
+fn rows_imported_during_a_hold_are_queued_and_run_no_actions_on_resume() {
     let released = format!(
         "resumed ann | {LAPSES} | take | unmatched a.other | take | lapsed>paid 3 (signal lapsed/0) | do paid/enter/0 | \
          completed paid converted"

@@ -7,7 +7,7 @@ use std::path::Path;
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the examples are files")]
-fn every_example_passes() {
+fn every_feature_interaction_test_file_passes() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interactions");
     let read = |name: &str| fs::read_to_string(folder.join(name)).expect(name);
     let mut count = 0;

@@ -311,7 +311,7 @@ fn imported_history_updates_measures_and_known_since_without_notices() {
 }
 
 #[test]
-fn publishing_a_journey_enters_no_one() {
+fn publishing_a_journey_does_not_enrol_existing_members() {
     let mut world = World::new(&[]);
     put(&mut world, IS_PRO);
     world.step("0s", PRO);

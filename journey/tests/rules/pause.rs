@@ -43,7 +43,7 @@ fn from_device(world: &mut World, when: &str, kind: &str) {
 }
 
 #[test]
-fn any_sequence_ends_as_it_would_without_the_pause() {
+fn a_pause_does_not_change_the_final_stages_of_any_signal_sequence() {
     const STEPS: [&str; 4] = ["cart.updated", "order.placed", "web.viewed", "cart.updated at=-10m"];
     for mode in ["after_exit", "never", "concurrent"] {
         let journey = format!("{CART}reentry: {{ mode: {mode} }}");
@@ -67,7 +67,7 @@ fn any_sequence_ends_as_it_would_without_the_pause() {
 }
 
 #[test]
-fn only_a_customer_who_has_not_paid_gets_the_message() {
+fn a_customer_who_paid_during_a_pause_gets_no_message_on_activation() {
     for (last, expected) in [("web.viewed", 1), ("order.placed", 0)] {
         let mut world = paused(World::new(&[CART]), &["cart.updated", last]);
         assert!(stages(&world).is_empty());
@@ -150,7 +150,7 @@ fn an_imported_row_that_merges_held_runs_keeps_their_signals_in_order() {
 }
 
 #[test]
-fn a_guests_waiting_order_reaches_the_accounts_run() {
+fn a_guests_queued_signal_reaches_the_accounts_run_after_a_merge() {
     let mut world = linking(CART);
     world.step("0s", "cart.updated");
     let mut world = paused(world, &[]);
@@ -281,7 +281,7 @@ const ORDERS: [&str; 2] = [r#"order.placed {"n":1}"#, r#"order.placed {"n":2}"#]
 const SETTINGS: [&str; 3] = ["", "instance_key: signal.data.n", "reentry: { mode: concurrent }"];
 
 #[test]
-fn a_second_cart_does_not_use_up_the_first_ones_order() {
+fn a_queued_order_completes_the_earlier_run_and_not_a_later_one() {
     let steps = [(0, CARTS[0]), (300, ORDERS[0]), (300, CARTS[1])];
     for settings in SETTINGS {
         for from in 0..2 {
@@ -302,7 +302,7 @@ fn a_purchase_overtakes_a_signal_for_a_later_stage() {
 }
 
 #[test]
-fn an_ending_without_a_time_does_not_get_one_by_waiting() {
+fn a_queued_ending_signal_blocks_late_entries_only_if_it_has_an_event_time() {
     for (before, during) in [("cart.updated", "wait"), ("wait", "cart.updated")] {
         for (time, expected) in [(None, "started"), (Some(at("2h")), "arrived late")] {
             let mut world = World::new(&[CART]);

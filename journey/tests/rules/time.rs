@@ -289,7 +289,7 @@ fn the_goal_is_recorded_once_and_causes_no_move() {
 }
 
 #[test]
-fn a_time_that_the_first_signal_gives_is_armed_once_and_stays() {
+fn a_timer_read_from_the_entry_signal_is_not_rescheduled_by_later_signals() {
     check(
         &stage("    transitions: [{ to: end, at: signal.data.due }, { to: two, at: vars.due }]")
             .replace(

@@ -39,7 +39,7 @@ fn a_time_is_read_in_the_workspaces_zone() {
 }
 
 #[test]
-fn a_local_time_runs_from_the_first_zone_to_the_last() {
+fn a_local_time_broadcast_is_due_in_each_customers_time_zone() {
     let local = |at, now| Schedule::new(at, true, PARIS, time(now));
     let schedule = local("2027-01-05T09:00", "2027-01-01T00:00:00Z").unwrap();
     assert_eq!(schedule.starts_at, time("2027-01-04T19:00:00Z"));

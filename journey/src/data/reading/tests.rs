@@ -44,7 +44,7 @@ fn timestamps_do_not_depend_on_the_time_zone() {
 }
 
 #[test]
-fn a_doubtful_date_is_never_guessed() {
+fn ambiguous_incomplete_and_implausible_dates_are_rejected() {
     for (value, expected) in [
         (r#""05/06/1990""#, Unreadable::Ambiguous),
         (r#""03/15""#, Unreadable::Ambiguous),

@@ -120,7 +120,7 @@ fn an_input_with_slashes_spans_segments_but_cannot_leave_the_path() {
 }
 
 #[test]
-fn authentication_names_its_credentials_and_its_feature_level() {
+fn a_definition_reports_the_credentials_and_feature_level_it_needs() {
     let oauth = |more: &str| format!("auth: {{ oauth2: {{ token_url: u, {more} }} }}");
     for (text, credentials, has_options) in [
         ("auth: { basic: { username: api } }".to_owned(), "password", false),

@@ -17,7 +17,7 @@ fn a_contact_is_known_since_their_first_import() {
 }
 
 #[test]
-fn two_incomplete_counts_admit_nobody() {
+fn a_condition_on_two_incomplete_counts_is_unknown() {
     let mut world = world(IS_PRO);
     world.simulation.set_level(9);
     world.step("0s", &FREE.replace("crm.updated", "shop.order"));

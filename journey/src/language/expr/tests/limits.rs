@@ -60,7 +60,7 @@ fn hostile_texts_are_refused_fast() {
 }
 
 #[test]
-fn evaluation_has_a_budget() {
+fn an_evaluation_that_exceeds_its_budget_fails() {
     let list = format!("[{}]", (0..MAX_LIST).map(|i| i.to_string()).collect::<Vec<_>>().join(","));
     let text = "x".repeat(200_000);
     let mut signal = signal();
