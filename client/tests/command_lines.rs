@@ -8,7 +8,7 @@ fn parse(line: &str) -> Result<Standalone, clap::Error> {
 }
 
 #[test]
-fn the_command_line_is_consistent() {
+fn the_cli_definition_passes_claps_debug_assertions() {
     Standalone::command().debug_assert();
 }
 

@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn every_built_in_preset_has_a_form_for_level_8() {
+    fn every_built_in_preset_can_be_restricted_to_feature_level_8() {
         for (name, mut files) in Files::built_in() {
             files.restrict_to_level_8();
             let preset = Preset::parse(files).unwrap();
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_installed_twilio_keeps_the_prefix_of_a_phone_number() {
+    fn only_existing_twilio_integrations_keep_phone_number_prefixes() {
         let mut files = built_in("twilio").files;
         files.keep_identifiers(&Files::default());
         assert!(files.hook.contains(BARE_PHONE));
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn every_built_in_preset_has_a_form_for_level_9() {
+    fn every_built_in_preset_can_be_restricted_to_feature_level_9() {
         for (name, mut files) in Files::built_in().filter(|(_, files)| !files.hook.is_empty()) {
             files.restrict_to_level_9();
             let preset = Preset::parse(files).unwrap();
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn zoho_desk_checks_the_audience_once_it_is_known() {
+    fn zoho_desk_checks_the_aud_claim_only_if_a_webhook_id_is_set() {
         let zoho = built_in("zoho_desk");
         for (id, expected) in [(None, None), (Some("45"), Some("webhookId:45"))] {
             let mut given = zoho.examples();

@@ -72,7 +72,7 @@ async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_without_an_id_counts_once_for_each_time_that_it_happened() {
+async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported() {
     let folder = Folder::new();
     let world = World::faultless();
     let server = Server::start(&world);
@@ -150,7 +150,7 @@ async fn simulate(folder: &Folder, inputs: &[&Path], more: &[&str]) -> (Exit, St
 }
 
 #[tokio::test]
-async fn a_simulation_reports_incidents_and_columns_become_numbers() {
+async fn a_simulation_reports_an_incident_unless_the_amount_column_is_typed_as_a_number() {
     let folder = Folder::new();
     let gifts = "id;time;card;Amount\n\
                  1;2026-03-05T09:00:00Z;c1;5\n\

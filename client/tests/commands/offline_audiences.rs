@@ -32,7 +32,7 @@ async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
 }
 
 #[tokio::test]
-async fn a_simulation_counts_members_and_shares_per_day_between_customers() {
+async fn a_simulation_counts_members_and_applies_the_daily_cap_across_customers() {
     let folder = Folder::new();
     let journey = file(&folder, "win_back.yaml", WIN_BACK);
     let logins = "id,time,user\n1,2026-01-01T10:00:00Z,a\n2,2026-01-01T11:00:00Z,b\n3,2026-01-01T12:00:00Z,c\n\

@@ -56,7 +56,7 @@ fn a_parquet_interval_is_read_as_a_duration_at_any_depth() {
 }
 
 #[test]
-fn an_unusual_group_is_refused_by_name() {
+fn a_malformed_parquet_group_is_refused_with_its_column_name() {
     for columns in [
         "optional group g { }".to_owned(),
         format!("optional group g (LIST) {{ {INTERVAL} }}"),

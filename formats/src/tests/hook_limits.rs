@@ -122,7 +122,7 @@ fn opt_outs_are_still_read_when_signals_exhaust_their_budget() {
 }
 
 #[test]
-fn only_the_newer_document_exceeding_a_limit_still_keeps_the_event_for_a_replay() {
+fn an_event_is_marked_invalid_if_its_replacement_opt_out_rules_exceed_a_limit() {
     let body = json!({ "to": "ann@example.org", "list": vec![0; 2_000] });
     let own = "type: '\"left\"'\ncustomer: { email: body.to }";
     let rule = "suppress: [{ address: body.to, reason: 'size(body.list.map(x, body.list))' }]";

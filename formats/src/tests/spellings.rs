@@ -373,7 +373,7 @@ fn database_and_spreadsheet_escapes_in_cells_are_decoded() {
 }
 
 #[test]
-fn a_date_attribute_is_a_day_and_an_untyped_one_is_pointed_out() {
+fn a_typed_date_attribute_is_normalised_and_an_untyped_one_gets_a_note() {
     let csv = "id,time,app,act,born\ne1,2026-01-01T00:00:00Z,1,A,05/17/1990\n";
     for (column, stored, notes) in [("born:date", "1990-05-17", 0), ("born", "05/17/1990", 1)] {
         let mut mapping = mapping(CSV);
