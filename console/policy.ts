@@ -1,5 +1,5 @@
 // The headers with which the page is served. The binary sends the same.
-export const policy: Record<string, string> = {
+export const securityHeaders: Record<string, string> = {
   "Content-Security-Policy": [
     "default-src 'none'",
     "script-src 'self'",

@@ -1,6 +1,6 @@
 import react from "@vitejs/plugin-react";
 import { defineConfig, type Rolldown } from "vite";
-import { policy } from "./policy.ts";
+import { securityHeaders } from "./policy.ts";
 
 // Where `sojourn dev` answers.
 const server = process.env.SOJOURN_SERVER ?? "http://127.0.0.1:7410";
@@ -15,7 +15,7 @@ function isInWorkbench(id: string, context: Rolldown.ChunkingContext, seen = new
 }
 
 // With any group defined, the code that every page needs stays in one file only if it is a group too.
-const initial: Rolldown.CodeSplittingGroup = {
+const initialChunk: Rolldown.CodeSplittingGroup = {
   name: "index",
   tags: ["$initial"],
   // api/index.ts re-exports this service, but only some pages use it. If a schema in this group imported it, they would
@@ -25,7 +25,7 @@ const initial: Rolldown.CodeSplittingGroup = {
 };
 
 // Each part that loads on demand would otherwise split the workbench's code further, and small files compress badly.
-const workbench: Rolldown.CodeSplittingGroup = {
+const workbenchChunk: Rolldown.CodeSplittingGroup = {
   name: (id, context) => (isInWorkbench(id, context) ? "workbench" : null),
   includeDependenciesRecursively: false,
 };
@@ -37,9 +37,9 @@ export default defineConfig({
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 2000,
     modulePreload: { polyfill: false },
-    rolldownOptions: { output: { codeSplitting: { groups: [initial, workbench] } } },
+    rolldownOptions: { output: { codeSplitting: { groups: [initialChunk, workbenchChunk] } } },
   },
   worker: { format: "es" },
   server: { host: "127.0.0.1", port: 7480, proxy },
-  preview: { host: "127.0.0.1", port: 7481, proxy, headers: policy },
+  preview: { host: "127.0.0.1", port: 7481, proxy, headers: securityHeaders },
 });

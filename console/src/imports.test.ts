@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 const src = dirname(fileURLToPath(import.meta.url));
 
 // The folders that each folder may import from. In addition, pages must not import one another.
-const allowed: Record<string, string[]> = {
+const allowedImports: Record<string, string[]> = {
   styles: [],
   format: [],
   routing: ["format"],
@@ -25,7 +25,7 @@ function files(folder: string): string[] {
   });
 }
 
-test("folders import only what lies below them", () => {
+test("folders import only from lower layers", () => {
   const wrong: string[] = [];
   let seen = 0;
   for (const file of files(src)) {
@@ -37,7 +37,7 @@ test("folders import only what lies below them", () => {
       const to = relative(src, resolve(dirname(file), match[1] ?? "")).split("/");
       const other = to[0] ?? "";
       const neighbour = own === "pages" && other === "pages" && from.length > 2 && to[1] !== from[1];
-      if (neighbour || (other !== own && !allowed[own]?.includes(other))) {
+      if (neighbour || (other !== own && !allowedImports[own]?.includes(other))) {
         wrong.push(`${from.join("/")} imports ${to.join("/")}`);
       }
     }

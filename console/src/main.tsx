@@ -3,17 +3,17 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./frame/app";
-import { applyLook } from "./styles/theme";
+import { applyAppearance } from "./styles/theme";
 import { installTrustedTypes } from "./trusted";
-import { queries } from "./api";
+import { queryClient } from "./api";
 
 installTrustedTypes();
-applyLook();
+applyAppearance();
 const root = document.getElementById("root");
 if (root) {
   createRoot(root).render(
     <StrictMode>
-      <QueryClientProvider client={queries}>
+      <QueryClientProvider client={queryClient}>
         <App />
       </QueryClientProvider>
     </StrictMode>,

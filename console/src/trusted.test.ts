@@ -8,7 +8,7 @@ test("text does not become markup outside the email preview", () => {
   expect(() => emailHtml("<b>x</b>")).toThrow(TypeError);
 });
 
-test("only workers that were built with the page are scripts", () => {
+test("only the console's own bundled workers are trusted as script URLs", () => {
   expect(ownScript("/assets/layout-1a2b.js", origin)).toBe(`${origin}/assets/layout-1a2b.js`);
   for (const foreign of [
     "https://elsewhere.example/assets/x.js",

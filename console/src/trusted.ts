@@ -2,7 +2,7 @@
 // else, so that a programming error cannot turn text into markup or script.
 import { emailHtml } from "./components/email/inert";
 
-interface Factory {
+interface PolicyFactory {
   createPolicy(
     name: string,
     rules: { createScriptURL: (url: string) => string; createHTML: (html: string) => string },
@@ -16,7 +16,7 @@ export function ownScript(url: string, origin: string): string {
 }
 
 export function installTrustedTypes() {
-  const factory = (globalThis as { trustedTypes?: Factory }).trustedTypes;
+  const factory = (globalThis as { trustedTypes?: PolicyFactory }).trustedTypes;
   factory?.createPolicy("default", {
     createScriptURL: (url) => ownScript(url, location.origin),
     createHTML: emailHtml,

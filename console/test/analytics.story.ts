@@ -1,17 +1,17 @@
 // Dashboards. The expected records are worked out here from the raw events, independently of the server.
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
-import type { Card, Compare, Metric } from "../src/api/analytics/dashboards";
+import type { Card, ComparisonPeriod, Metric } from "../src/api/analytics/dashboards";
 import { sharedBrowser } from "./browser";
-import { fitsPhone, picture } from "./screens";
+import { fitsPhone, saveScreenshot } from "./screens";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
-const workspace = `analytics-${run}`;
-const here = `/w/${workspace}/analytics`;
+const workspace = `analytics-${runId}`;
+const basePath = `/w/${workspace}/analytics`;
 const [hour, day] = [3_600_000, 86_400_000];
 
 interface Path {
@@ -21,20 +21,28 @@ interface Path {
   events: { name: string; at: number }[];
 }
 
-const ways = ["ad cart paid", "mail cart", "ad mail cart paid", "cart", "ad", "mail ad cart cart paid", "paid"];
+const activitySequences = [
+  "ad cart paid",
+  "mail cart",
+  "ad mail cart paid",
+  "cart",
+  "ad",
+  "mail ad cart cart paid",
+  "paid",
+];
 
 /** Paths around New Year 2024. Half past the hour keeps them clear of every boundary. */
 const paths: Path[] = Array.from({ length: 42 }, (_, n) => ({
   who: `c${n}@example.com`,
   plan: [undefined, "pro", "free"][n % 3],
   amount: n % 4 === 0 ? undefined : n * 10,
-  events: (ways[n % ways.length] ?? "").split(" ").map((name, step) => ({
+  events: (activitySequences[n % activitySequences.length] ?? "").split(" ").map((name, step) => ({
     name,
     at: Date.UTC(2023, 11, 20, 13, 30) + (n % 11) * 2 * day + (n % 4) * hour + step * (1 + (n % 5)) * 25 * hour,
   })),
 }));
 /** Has only just entered the funnel. */
-const recent: Path = { who: "new@example.com", events: [{ name: "cart", at: Date.now() - 2 * hour }] };
+const recentPath: Path = { who: "new@example.com", events: [{ name: "cart", at: Date.now() - 2 * hour }] };
 
 const definition = `
 paths: shop
@@ -54,14 +62,14 @@ stages: [{ stage: seen, transitions: [{ to: won, on: shop.paid }] }, { stage: wo
 beforeAll(async () => {
   await api.paths.publishDefinition({ workspace, text: definition, actor: "Ada" });
   await publish(api, journey, "Ada", workspace);
-  const steps = [...paths, recent].flatMap(({ who, plan, amount, events }) =>
+  const steps = [...paths, recentPath].flatMap(({ who, plan, amount, events }) =>
     events.map(({ name, at }) => ({ who, type: `shop.${name}`, data: { plan, amount }, ago: (Date.now() - at) / day })),
   );
   await send(api, steps, workspace);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const written = (at: number, options: Intl.DateTimeFormatOptions) =>
+const formatDate = (at: number, options: Intl.DateTimeFormatOptions) =>
   new Date(at).toLocaleDateString("en-GB", { ...options, timeZone: "UTC" });
 
 /** A period's label in Tokyo. */
@@ -71,10 +79,10 @@ function periodOf(unit: string, at: number): string {
   const monday = +local - ((local.getUTCDay() + 6) % 7) * day;
   const labels: Record<string, string> = {
     hour: `${local.toISOString().slice(11, 13)}:00`,
-    weekday: written(+local, { weekday: "long" }),
-    day: written(+local, { dateStyle: "medium" }),
-    week: `Week of ${written(monday, { dateStyle: "medium" })}`,
-    month: written(+local, { month: "short", year: "numeric" }),
+    weekday: formatDate(+local, { weekday: "long" }),
+    day: formatDate(+local, { dateStyle: "medium" }),
+    week: `Week of ${formatDate(monday, { dateStyle: "medium" })}`,
+    month: formatDate(+local, { month: "short", year: "numeric" }),
     quarter: `Q${Math.floor(local.getUTCMonth() / 3) + 1} ${year}`,
     year: String(year),
   };
@@ -91,18 +99,23 @@ function labelOf(axis: string, { events, plan }: Path, index: number): string | 
   return periodOf(axis.replace("begun_", ""), events[isStart ? 0 : index]?.at ?? 0);
 }
 
-const has = ({ events }: Path, wanted: string) => events.some(({ name }) => name === wanted);
+const hasEvent = ({ events }: Path, wanted: string) => events.some(({ name }) => name === wanted);
 
 /** Whether a metric counts a path because of its event at `index`. */
-function counts(metric: Metric, path: Path, index: number): boolean {
+function metricCountsPath(metric: Metric, path: Path, index: number): boolean {
   const isLast = index === path.events.length - 1;
-  if (metric === "drop_offs") return isLast && !has(path, "paid");
+  if (metric === "drop_offs") return isLast && !hasEvent(path, "paid");
   if (metric === "wait") return !isLast;
-  if (metric === "conversion") return has(path, "paid");
+  if (metric === "conversion") return hasEvent(path, "paid");
   return (metric !== "sum" && metric !== "mean") || path.amount !== undefined;
 }
 
-async function put(name: string, cards: Card[], period = "2023-12-01..2024-02-29", compare?: Compare) {
+async function putDashboard(
+  name: string,
+  cards: Card[],
+  period = "2023-12-01..2024-02-29",
+  compare?: ComparisonPeriod,
+) {
   const text = JSON.stringify({ dashboard: name, period, time_zone: "Asia/Tokyo", compare, cards });
   await api.dashboards.put({ workspace, text, actor: "Ada" });
 }
@@ -110,7 +123,7 @@ async function put(name: string, cards: Card[], period = "2023-12-01..2024-02-29
 const card = (user: User, name: string) => user.page.getByRole("region", { name, exact: true });
 
 /** Follows a link, checks that the list has exactly these paths, and returns to the dashboard. */
-async function opens(user: User, link: Locator, expected: readonly Path[], what: string) {
+async function expectLinkOpens(user: User, link: Locator, expected: readonly Path[], what: string) {
   expect(expected.length, what).toBeGreaterThan(0);
   await link.click();
   const list = user.page.getByRole("table", { name: "Customers, most recently active first" });
@@ -139,8 +152,8 @@ test(
     for (const [at, { metric, by }] of asked.entries()) {
       // Small dashboards are quick to return to.
       if (at % 3 === 0) {
-        await put("cells", cards.slice(at, at + 3), "2023-12-20..2024-01-31");
-        await user.open(`${here}/cells`);
+        await putDashboard("cells", cards.slice(at, at + 3), "2023-12-20..2024-01-31");
+        await user.open(`${basePath}/cells`);
       }
       const table = card(user, `${metric} by ${by}`);
       await table.getByRole("columnheader", { name: "Not set" }).waitFor();
@@ -151,11 +164,11 @@ test(
       const expected = paths.filter(
         (path) =>
           path.plan === undefined &&
-          path.events.some((_, index) => labelOf(by, path, index) === label && counts(metric, path, index)),
+          path.events.some((_, index) => labelOf(by, path, index) === label && metricCountsPath(metric, path, index)),
       );
       if (metric === "paths" || metric === "drop_offs")
         expect(await row.locator(link).textContent()).toBe(`${expected.length}`);
-      await opens(user, row.locator(link), expected, `${metric} by ${by} at ${label}`);
+      await expectLinkOpens(user, row.locator(link), expected, `${metric} by ${by} at ${label}`);
     }
     expect(user.errors).toEqual([]);
   },
@@ -164,7 +177,7 @@ test(
 test("a number on every type of card opens exactly the records that it counted", async () => {
   const shop = { paths: "shop" };
   const funnel = { ...shop, type: "funnel", steps: ["cart", "paid"], window: "3d" } as const;
-  await put("types", [
+  await putDashboard("types", [
     { ...shop, title: "Revenue", type: "number", metric: "sum", variable: "amount", activities: ["paid"] },
     { ...shop, title: "Rate", type: "number", metric: "conversion" },
     { ...shop, title: "Plans", type: "bar", by: "vars.plan" },
@@ -179,23 +192,23 @@ test("a number on every type of card opens exactly the records that it counted",
   const user = await User.with(browser, inject("console"));
   const calls: string[] = [];
   user.page.on("request", (request) => calls.push(request.url()));
-  await user.open(`${here}/types`);
+  await user.open(`${basePath}/types`);
   const link = (title: string, name: string | RegExp) => card(user, title).getByRole("link", { name });
   const cell = (title: string, row: RegExp, column: number) =>
     card(user, title).getByRole("row", { name: row }).getByRole("cell").nth(column).getByRole("link");
-  const paid = paths.filter((path) => has(path, "paid"));
+  const paid = paths.filter((path) => hasEvent(path, "paid"));
   const valued = paid.filter(({ amount }) => amount !== undefined);
   const revenue = valued.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
   await link("Revenue", revenue).waitFor();
   expect(calls.filter((url) => /Dashboards\/Run|Paths\/Report/.test(url))).toHaveLength(1);
-  await picture(user, "analytics-cards");
+  await saveScreenshot(user, "analytics-cards");
   expect(await user.barriers()).toEqual([]);
 
-  await opens(user, link("Revenue", revenue), valued, "a sum");
-  await opens(user, link("Rate", /%/), paid, "a rate");
-  await opens(user, link("Rate", "42"), paths, "the base of a rate");
+  await expectLinkOpens(user, link("Revenue", revenue), valued, "a sum");
+  await expectLinkOpens(user, link("Rate", /%/), paid, "a rate");
+  await expectLinkOpens(user, link("Rate", "42"), paths, "the base of a rate");
   const pro = card(user, "Plans").locator("dl > div", { hasText: "pro" }).getByRole("link");
-  await opens(
+  await expectLinkOpens(
     user,
     pro,
     paths.filter(({ plan }) => plan === "pro"),
@@ -203,7 +216,7 @@ test("a number on every type of card opens exactly the records that it counted",
   );
   const inJanuary = ({ at }: Path["events"][number]) => periodOf("month", at) === "Jan 2024";
   const january = paths.filter(({ events }) => events.some((event) => event.name === "paid" && inJanuary(event)));
-  await opens(user, link("Monthly", `Jan 2024: ${january.length}`), january, "a bar over time");
+  await expectLinkOpens(user, link("Monthly", `Jan 2024: ${january.length}`), january, "a bar over time");
 
   // Every day of the year is a point, including those without events.
   await expect.poll(() => card(user, "Daily").locator("circle").count()).toBe(366);
@@ -216,36 +229,36 @@ test("a number on every type of card opens exactly the records that it counted",
     const last = events.at(-1);
     return events.some(({ name, at }) => name === "cart" && last?.name === "paid" && last.at - at <= 3 * day);
   };
-  const lost = paths.filter((path) => has(path, "cart") && !isInTime(path));
+  const lost = paths.filter((path) => hasEvent(path, "cart") && !isInTime(path));
   const detail = (text: string) => card(user, "Checkout").getByText(text).getByRole("link");
-  await opens(user, detail("Still in time"), [recent], "those who still have time");
-  await opens(user, detail("Dropped off"), lost, "those who dropped off");
+  await expectLinkOpens(user, detail("Still in time"), [recentPath], "those who still have time");
+  await expectLinkOpens(user, detail("Dropped off"), lost, "those who dropped off");
   const through = paths.filter((path) => isInTime(path) && path.plan === undefined);
   const bar = card(user, "By plan").getByRole("group", { name: "paid, Not set" });
-  await opens(user, bar.getByRole("link"), through, "a step of a split funnel");
+  await expectLinkOpens(user, bar.getByRole("link"), through, "a step of a split funnel");
 
   const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
-  await opens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
+  await expectLinkOpens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
   const newest = card(user, "Cohorts").locator("tbody tr").nth(-2).getByRole("cell");
   expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100.0%*", "", ""]);
 
   const lastTouch = ({ events }: Path) => events.findLast(({ name }) => name === "ad" || name === "mail")?.name;
-  await opens(
+  await expectLinkOpens(
     user,
     cell("Credit", /^mail/, 1),
     paid.filter((path) => lastTouch(path) === "mail"),
     "a channel",
   );
-  await opens(
+  await expectLinkOpens(
     user,
     cell("Credit", /^No channel/, 1),
     paid.filter((path) => !lastTouch(path)),
     "no channel",
   );
-  await opens(
+  await expectLinkOpens(
     user,
     cell("Versions", /^Version 1/, 1),
-    paths.filter((path) => has(path, "ad")),
+    paths.filter((path) => hasEvent(path, "ad")),
     "a version",
   );
 
@@ -268,8 +281,8 @@ test("a number on every type of card opens exactly the records that it counted",
     { ...funnel, title: "Checkout" },
     { ...shop, title: "Credit", type: "attribution", variable: "amount", unit: { currency: "EUR" } },
   ];
-  await put("compared", compared, "2024-01-01..2024-01-31", "previous");
-  await user.open(`${here}/compared`);
+  await putDashboard("compared", compared, "2024-01-01..2024-01-31", "previous");
+  await user.open(`${basePath}/compared`);
   const did = (name: string, month: string) =>
     paths.filter(({ events }) => events.some((event) => event.name === name && periodOf("month", event.at) === month));
   const december = did("paid", "Dec 2023");
@@ -283,13 +296,13 @@ test("a number on every type of card opens exactly the records that it counted",
     .getByRole("row", { name: /^pro/ })
     .locator("summary")
     .click({ position: { x: 4, y: 8 } });
-  await picture(user, "analytics-compared");
+  await saveScreenshot(user, "analytics-compared");
   await fitsPhone(user, "analytics-compared");
   expect(await user.barriers()).toEqual([]);
   const carts = card(user, "Per plan").getByRole("listitem").filter({ hasText: "carts" }).getByRole("link");
   const proCarts = did("cart", "Dec 2023").filter(({ plan }) => plan === "pro");
-  await opens(user, carts.last(), proCarts, "the earlier value of a term");
-  await opens(user, link("Buyers", `${december.length}`), december, "an earlier value");
+  await expectLinkOpens(user, carts.last(), proCarts, "the earlier value of a term");
+  await expectLinkOpens(user, link("Buyers", `${december.length}`), december, "an earlier value");
   expect(user.errors).toEqual([]);
 });
 
@@ -302,7 +315,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
     await dialog.getByRole("button", { name, exact: true }).click();
     await dialog.waitFor({ state: "detached" });
   };
-  await user.open(here);
+  await user.open(basePath);
   await user.click(user.button("New dashboard"));
   await user.type("Weekly sales");
   await confirm("Create dashboard");
@@ -321,7 +334,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await field("Unit").selectOption({ label: "Currency" });
   await field("Currency").selectOption("EUR");
   await dialog.getByText(`€${(Number(total.replace(",", "")) / (paths.length + 1)).toFixed(2)}`).waitFor();
-  await picture(user, "analytics-formula");
+  await saveScreenshot(user, "analytics-formula");
   await fitsPhone(user, "analytics-formula");
   expect(await user.barriers()).toEqual([]);
   await confirm("Add card");
@@ -336,7 +349,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await dialog.getByText("Not set").waitFor();
   await dialog.getByText("Filters and more options").click();
   await field("Only paths without").selectOption("mail");
-  await picture(user, "analytics-editor");
+  await saveScreenshot(user, "analytics-editor");
   expect(await user.barriers()).toEqual([]);
   await confirm("Add card");
   await card(user, "Checkout").getByRole("button", { name: "Table" }).click();
@@ -348,7 +361,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await user.click(user.button("Move Checkout earlier"));
   const titles = () => user.page.getByRole("main").getByRole("heading", { level: 2 }).allTextContents();
   await expect.poll(titles).toEqual(["Checkout", "Revenue"]);
-  await picture(user, "analytics-editing");
+  await saveScreenshot(user, "analytics-editing");
   await user.pick("Period", "Last year");
   await card(user, "Checkout")
     .getByText(/entered 1 Jan \d{4} to 31 Dec \d{4}/)
@@ -358,7 +371,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await field("Position").selectOption({ label: "First" });
   await field("Default period").selectOption({ label: "All time" });
   await field("Compare with").selectOption({ label: "A year earlier" });
-  await picture(user, "analytics-settings");
+  await saveScreenshot(user, "analytics-settings");
   await confirm("Save settings");
   await card(user, "Revenue").getByText("Not compared, because the period has no start.").waitFor();
   const tabs = user.page.getByRole("navigation", { name: "Dashboards" }).getByRole("link");
@@ -376,7 +389,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await confirm("Save schedule");
   await user.click(user.button("Email (scheduled)"));
   await user.sees("The next report is due");
-  await picture(user, "analytics-email");
+  await saveScreenshot(user, "analytics-email");
   expect(await user.barriers()).toEqual([]);
   const { dashboards } = await api.dashboards.list({ workspace });
   expect(dashboards[0]?.schedule).toMatchObject({ to: ["board@example.com"], every: "week", day: 5, at: "08:00" });
@@ -393,10 +406,15 @@ test("saved reports and funnels appear in Analytics, and a report can become a c
     await api.views.put({ workspace, name, address: `/paths#${asked}` });
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${workspace}/dashboard`);
-  const through = paths.filter((path) => has(path, "cart") && has(path, "paid"));
+  const through = paths.filter((path) => hasEvent(path, "cart") && hasEvent(path, "paid"));
   await card(user, "Suggested funnel").getByRole("listitem").first().waitFor();
-  await picture(user, "analytics-saved");
-  await opens(user, card(user, "Old funnel").getByRole("listitem").last().locator("b a"), through, "a saved funnel");
+  await saveScreenshot(user, "analytics-saved");
+  await expectLinkOpens(
+    user,
+    card(user, "Old funnel").getByRole("listitem").last().locator("b a"),
+    through,
+    "a saved funnel",
+  );
   await card(user, "Old report").getByRole("link", { name: "Old report" }).click();
   await user.sees("Days, weeks and months are in UTC, the workspace’s time zone.");
   await fitsPhone(user, "analytics-explore");
@@ -404,7 +422,7 @@ test("saved reports and funnels appear in Analytics, and a report can become a c
   await user.page.getByLabel("Card title").fill("Endings");
   await user.page.getByLabel("Dashboard", { exact: true }).selectOption({ label: "New dashboard…" });
   await user.page.getByLabel("Dashboard name").fill("From Explore");
-  await picture(user, "analytics-explore");
+  await saveScreenshot(user, "analytics-explore");
   await user.click(user.button("Add card"));
   // Buyers have not dropped off, unlike the six who only saw the ad.
   await card(user, "Endings").getByRole("row", { name: "paid 0" }).waitFor();

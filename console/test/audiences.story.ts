@@ -6,17 +6,17 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, test } from "vitest";
 import { Audiences, AudienceState, BroadcastState } from "../src/api/audiences/audiences";
 import { SuppressionReason, Suppressions } from "../src/api/generated/sojourn/v1/suppressions_pb";
-import { plain } from "../src/document";
+import { parsePlainValue } from "../src/document";
 import { blankCanvas, button, choose, enter, field, group } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves, type User } from "./user";
-import { run, send, type Step } from "./world";
+import { releaseAllUsers, type User } from "./user";
+import { runId, send, type Step } from "./world";
 
 const api = apiOf(inject("server"));
 const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
 const suppressions = createClient(Suppressions, createGrpcWebTransport({ baseUrl: inject("server") }));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const DAY = 86_400_000;
 const address = (name: string) => `${name}@example.com`;
@@ -44,7 +44,7 @@ const putTemplate = (workspace: string, name: string, subject: string) =>
   });
 
 /** Checks a page's accessibility, and that it fits a phone. Saves screenshots if PICTURES names a directory. */
-async function inspect(user: User, name: string) {
+async function checkPage(user: User, name: string) {
   const { page } = user;
   const picture = async (size: string) => {
     if (process.env.PICTURES)
@@ -67,7 +67,7 @@ async function addEmail({ panel, block }: Awaited<ReturnType<typeof blankCanvas>
 }
 
 test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, and so do those who join later", async () => {
-  const workspace = `dormant-${run}`;
+  const workspace = `dormant-${runId}`;
   await putTemplate(workspace, "miss_you", "We miss you");
   // A journey that names the type makes the server record it, as an audience does from the moment it is saved.
   const text = "journey: logins\nentry: [{ on: app.login }]\nstages: [{ stage: seen, end: seen }]\n";
@@ -120,7 +120,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await user.sees("2 members");
   await enter(page, "Customer", address("newcomer"));
   await user.sees(/newcomer@example.com is not a member.*not enough history.*Joins on/);
-  await inspect(user, "audience");
+  await checkPage(user, "audience");
   await user.button("Why is ann@example.com a member?").click();
   await user.sees(/ann@example.com is a member.*came from saving the audience/);
   const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
@@ -138,7 +138,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await enter(third, "In the last", "18");
   await enter(third, "Value", "1");
   await user.sees("Saving adds 0 members and removes 1.");
-  await inspect(user, "audience-editor");
+  await checkPage(user, "audience-editor");
   await button(page, "YAML").click();
   await user.sees('count("app.login", "18d") >= 1');
   await user.sees("time_zone: Asia/Tokyo");
@@ -156,17 +156,17 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await addEmail(canvas, "Miss you");
   await user.sees("Leaves Dormant pro, if customer is not in Dormant pro");
   await button(page, "Joins Dormant pro, up to 100 a day").click();
-  await inspect(user, "builder-audience");
+  await checkPage(user, "builder-audience");
   await canvas.publish();
 
   await user.open(`/w/${workspace}/audiences`);
   await user.link("Win back").waitFor();
-  await inspect(user, "audiences");
+  await checkPage(user, "audiences");
   await user.link("Dormant Pro").click();
   await button(page, "Start a journey…").click();
   await choose(page, "Journey", "Win back");
   await user.sees("2 of 2 members will enter");
-  await inspect(user, "start-journey");
+  await checkPage(user, "start-journey");
   expect(await recipients(workspace)).toEqual([]);
   await button(page, "Enrol 2 members").click();
   await user.sees("2 done");
@@ -188,7 +188,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
 });
 
 test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each time zone in its turn", async () => {
-  const workspace = `newsletter-${run}`;
+  const workspace = `newsletter-${runId}`;
   await putTemplate(workspace, "newsletter", "This week’s news");
   const reader = (name: string, zone: string) => person(name, { newsletter: true, time_zone: zone });
   await send(
@@ -212,24 +212,24 @@ test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each
   await user.link("Broadcasts").click();
   await user.link("Create a broadcast").click();
   await choose(page, "Audience", "Readers (4 members)");
-  await inspect(user, "step-audience");
+  await checkPage(user, "step-audience");
   await button(page, "Next").click();
   await choose(page, "Template", "Newsletter");
   await user.sees("This week’s news");
-  await inspect(user, "step-message");
+  await checkPage(user, "step-message");
   await button(page, "Next").click();
   await page.getByLabel("At each customer’s local time").check();
   const tuesday = wallTime(Date.now() + (16 - new Date().getUTCDay()) * DAY).slice(0, 10);
   await enter(page, "Date", tuesday);
   await enter(page, "Time of day", "09:00");
   await user.sees(/^Tuesday.* at 09:00, in each customer’s time zone/);
-  await inspect(user, "step-time");
+  await checkPage(user, "step-time");
   await button(page, "Next").click();
   await user.sees("3 of 4 members will be contacted");
   await user.sees("1 Unsubscribed");
   await page.getByText("More options").click();
   expect(await field(page, "Maximum audience size").inputValue()).toBe("14");
-  await inspect(user, "step-review");
+  await checkPage(user, "step-review");
   await enter(page, "Maximum audience size", "3");
   await user.sees("The audience already has 4 members.");
   expect(await button(page, "Schedule for 3 customers").isDisabled()).toBe(true);
@@ -267,18 +267,18 @@ test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each
   expect(await page.getByRole("region", { name: "Results" }).locator("dl").textContent()).toMatch(
     /^Sent1.*Waiting1 Skipped2 Failed0/,
   );
-  await inspect(user, "broadcast");
+  await checkPage(user, "broadcast");
   await control("Cancel");
   await user.sees("4 of 4 done");
   await user.link("Broadcasts").click();
   await page.getByRole("row").nth(2).waitFor();
-  await inspect(user, "broadcasts");
+  await checkPage(user, "broadcasts");
   expect(await recipients(workspace)).toEqual(["tokyo"]);
   expect(user.errors).toEqual([]);
 });
 
 test("a broadcast shows each recipient's result, and an audience finds those who did not open it", async () => {
-  const workspace = `results-${run}`;
+  const workspace = `results-${runId}`;
   await putTemplate(workspace, "news", "Spring is here");
   const text = "journey: synced\nentry: [{ on: crm.synced }]\nstages: [{ stage: seen, end: seen }]\n";
   await api.journeys.publish({ workspace, text, actor: "Ada" });
@@ -299,12 +299,12 @@ test("a broadcast shows each recipient's result, and an audience finds those who
   await user.open(`/w/${workspace}/broadcasts/spring`);
   const skipped = page.getByRole("row", { name: /bo@example.com.*Skipped.*suppression list/ });
   await skipped.waitFor();
-  await inspect(user, "recipients");
+  await checkPage(user, "recipients");
   await choose(page, "Result", "Sent");
   await skipped.waitFor({ state: "detached" });
   await user.link(address("ann")).click();
   await page.getByRole("row", { name: /Spring is here.*Broadcast “Spring”.*Sent/ }).waitFor();
-  await inspect(user, "customer-messages");
+  await checkPage(user, "customer-messages");
 
   await user.link("Home").click();
   await page
@@ -326,12 +326,12 @@ test("a broadcast shows each recipient's result, and an audience finds those who
     await choose(group(page, `Condition ${number}`), "Email", "Broadcast “Spring”");
   }
   await user.sees("1 of 3 customers");
-  await inspect(user, "email-conditions");
+  await checkPage(user, "email-conditions");
   expect(user.errors).toEqual([]);
 });
 
 test("a full last page of recipients has no next page, and a recipient's record shows the subject", async () => {
-  const workspace = `ten-${run}`;
+  const workspace = `ten-${runId}`;
   await putTemplate(workspace, "news", "Spring is here");
   await audiences.put({ workspace, text: "audience: pro\nwhen: customer.plan == 'pro'\n", actor: "Ada" });
   await send(
@@ -352,19 +352,19 @@ test("a full last page of recipients has no next page, and a recipient's record 
   await user.open(`/w/${workspace}/broadcasts/spring`);
   await user.link(address("p0")).waitFor();
   expect(await user.button("Next").count()).toBe(0);
-  await inspect(user, "ten-recipients");
+  await checkPage(user, "ten-recipients");
   await user.link(address("p0")).click();
   await page.getByRole("row", { name: /Broadcast “Spring”.*Skipped.*unsubscribed/ }).waitFor();
-  await inspect(user, "left-out");
+  await checkPage(user, "left-out");
   const { executions } = await api.executions.list({ workspace, journey: "broadcast.spring" });
   await user.open(`/w/${workspace}/executions/${executions[0]?.id}`);
   await user.sees("Email “Spring is here” sent");
-  await inspect(user, "recipient-record");
+  await checkPage(user, "recipient-record");
   expect(user.errors).toEqual([]);
 });
 
 test("people are congratulated on their birthday, in their own time zone", { tags: ["slow"] }, async () => {
-  const workspace = `birthday-${run}`;
+  const workspace = `birthday-${runId}`;
   await putTemplate(workspace, "birthday", "Happy birthday");
   const canvas = await blankCanvas(workspace);
   const { user, panel } = canvas;
@@ -373,11 +373,11 @@ test("people are congratulated on their birthday, in their own time zone", { tag
   await enter(panel, "Date attribute", "birthday");
   await addEmail(canvas, "Birthday");
   await user.button("Every year on the date in “birthday” at 09:00, up to 100 a day").click();
-  await inspect(user, "builder-date");
+  await checkPage(user, "builder-date");
   // Without a time of day a date keeps its own, so the test need not wait until 9:00.
   await enter(panel, "Time of day", "");
   await canvas.publish();
-  expect(plain((await api.journeys.get({ workspace, journey: "birthday" })).text)).toMatchObject({
+  expect(parsePlainValue((await api.journeys.get({ workspace, journey: "birthday" })).text)).toMatchObject({
     entry: [{ date: "customer.birthday", every: "year", zone: "customer.time_zone", per_day: 100 }],
   });
 
@@ -407,7 +407,7 @@ test(
   "rows follow each attribute's type, and a broadcast to everyone else is rescheduled",
   { tags: ["slow"] },
   async () => {
-    const workspace = `typed-${run}`;
+    const workspace = `typed-${runId}`;
     await putTemplate(workspace, "news", "News");
     const today = Date.now();
     const day = (ahead: number) => wallTime(today + ahead * DAY).slice(0, 10);
@@ -454,7 +454,7 @@ test(
     await enter(page, "Period", "30");
     await expect.poll(members).toBe("ann");
     await page.getByText("More options").click();
-    await inspect(user, "typed-rows");
+    await checkPage(user, "typed-rows");
     await button(page, "Save…").click();
     await button(page, "Save audience").click();
     await user.sees("tags includes vip and renews is in the last 30 days");
@@ -463,7 +463,7 @@ test(
     await user.link("Create a broadcast").click();
     await choose(page, "Audience", "Everyone");
     await choose(page, "Exclude (optional)", "VIP");
-    await inspect(user, "everyone");
+    await checkPage(user, "everyone");
     await button(page, "Next").click();
     await choose(page, "Template", "News");
     await button(page, "Next").click();
@@ -473,15 +473,15 @@ test(
     await button(page, "Schedule for 4 customers").click();
     await button(page, "Reschedule…").click();
     await enter(page, "Date", "2099-01-05");
-    await inspect(user, "reschedule");
+    await checkPage(user, "reschedule");
     await button(page, "Reschedule broadcast").click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await user.sees("5 January 2099 at 09:00");
     await user.sees("at 10:00 (Europe/Amsterdam).");
-    await inspect(user, "scheduled");
+    await checkPage(user, "scheduled");
     await user.link("Broadcasts").first().click();
     await user.sees("2099, 10:00 (Europe/Amsterdam)");
-    await inspect(user, "scheduled-list");
+    await checkPage(user, "scheduled-list");
     await page.goBack();
     await button(page, "Reschedule…").click();
     await page.getByLabel("Immediately").check();

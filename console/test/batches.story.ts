@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Sojourn, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 let server: Sojourn;
@@ -34,10 +34,10 @@ beforeAll(async () => {
   await server.api.signals.sendBatch({ signals: Array.from({ length: 250 }, (_, n) => signal("web.started", n)) });
   await server.api.signals.sendBatch({ signals: Array.from({ length: 10 }, (_, n) => signal("app.nudge", n)) });
 }, 120_000);
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(() => server.stop());
 
-async function inspect(user: User, name: string) {
+async function checkPage(user: User, name: string) {
   expect(await user.barriers()).toEqual([]);
   if (process.env.PICTURES) await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
@@ -52,7 +52,7 @@ test("all matching records are moved by a batch that can be paused, and its resu
   await user.page.getByLabel("Next stage").selectOption("paid");
   await user.page.getByLabel("Records per second").fill("2");
   await user.page.getByLabel("Reason").fill("Paid by invoice");
-  await inspect(user, "batch-dialog");
+  await checkPage(user, "batch-dialog");
   await user.click(user.button("Move 240 records"));
   await user.sees(/^\d+ done$/);
   await user.sees("journey: Free trial · stage: Not paid yet");
@@ -62,7 +62,7 @@ test("all matching records are moved by a batch that can be paused, and its resu
   await user.sees(/^Paused$/);
   await user.click(user.button("Resume…"));
   await user.page.getByLabel("Records per second").fill("1000");
-  await inspect(user, "batch-resume");
+  await checkPage(user, "batch-resume");
   await user.click(user.button("Resume batch"));
   await user.sees(/^Completed$/);
   await user.sees("240 done");
@@ -72,7 +72,7 @@ test("all matching records are moved by a batch that can be paused, and its resu
   await user.click(user.button("Export CSV"));
   const rows = (await readFile(await (await downloading).path(), "utf8")).trim().split("\n");
   expect(rows.filter((row) => row.includes("done"))).toHaveLength(240);
-  await inspect(user, "batch");
+  await checkPage(user, "batch");
   expect(user.errors).toEqual([]);
 });
 
@@ -89,7 +89,7 @@ test("a batch is cancelled from the list", async () => {
   await user.sees(/^Running$/);
   await user.click(user.link("All batches"));
   await user.sees("Outage");
-  await inspect(user, "batches");
+  await checkPage(user, "batches");
   await user.click(user.button("Cancel…"));
   await user.click(user.button("Cancel batch"));
   await user.sees(/^Cancelled$/);

@@ -5,7 +5,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { useBuilt } from "./built";
 
 // Prefer the headless shell, because the full browser builds a complete window for each test user.
-const places = [
+const chromiumPaths = [
   process.env.CHROMIUM,
   "/usr/bin/chromium-headless-shell",
   "/usr/bin/chromium",
@@ -14,27 +14,27 @@ const places = [
 ];
 
 /** Test pages live for seconds, so GPU emulation and JIT optimisation cost more than they save. */
-const shortLived = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev"];
+const shortLivedPageFlags = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev"];
 
-export function launch(flags = shortLived): Promise<Browser> {
-  const executablePath = places.find((path) => path !== undefined && existsSync(path));
+export function launch(flags = shortLivedPageFlags): Promise<Browser> {
+  const executablePath = chromiumPaths.find((path) => path !== undefined && existsSync(path));
   if (executablePath === undefined)
     throw new Error("no Chromium: install Debian's chromium-headless-shell, or set CHROMIUM");
   return chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-dev-shm-usage", ...flags] });
 }
 
-let shared: Promise<Browser> | undefined;
+let browserPromise: Promise<Browser> | undefined;
 
 /** One browser for all test files. Playwright closes it when the process ends. */
-export const sharedBrowser = () => (shared ??= launch());
+export const sharedBrowser = () => (browserPromise ??= launch());
 
-const idle = new Set<Page>();
+const idleTabs = new Set<Page>();
 
 /** A blank tab, isolated from other tabs. It may still have an earlier test's cache and storage. */
 export async function takeTab(browser: Browser): Promise<Page> {
-  const used = [...idle].find((tab) => tab.context().browser() === browser);
+  const used = [...idleTabs].find((tab) => tab.context().browser() === browser);
   if (used) {
-    idle.delete(used);
+    idleTabs.delete(used);
     return used;
   }
   const tab = await browser.newPage({
@@ -54,5 +54,5 @@ export async function returnTab(tab: Page) {
   await tab.unrouteAll({ behavior: "ignoreErrors" });
   await tab.mouse.move(0, 0);
   tab.removeAllListeners("console").removeAllListeners("pageerror");
-  idle.add(tab);
+  idleTabs.add(tab);
 }

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { type Api, apiOf, home } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { type Api, apiOf, consoleDirectory } from "./server";
+import { releaseAllUsers, User } from "./user";
 import { send } from "./world";
 
-const colour = readFileSync(join(home, "../examples/colour/journey.yaml"), "utf8");
+const colourExample = readFileSync(join(consoleDirectory, "../examples/colour/journey.yaml"), "utf8");
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -16,19 +16,19 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 /** Publishes the journey in examples/colour to a workspace. */
-async function published(workspace: string): Promise<string> {
+async function publishExample(workspace: string): Promise<string> {
   const endpoint = { name: "scoring", url: `${inject("console")}/score` };
   await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
   for (const name of ["welcome", "reminder"])
     await api.templates.put({ workspace, name, text: `Subject: ${name}\n\nHello`, actor: "Ada" });
-  await api.journeys.publish({ workspace, text: colour, actor: "Ada" });
+  await api.journeys.publish({ workspace, text: colourExample, actor: "Ada" });
   return `/w/${workspace}/journeys/loan`;
 }
 
-const live = async (workspace: string) => (await api.journeys.get({ workspace, journey: "loan" })).text;
+const liveJourney = async (workspace: string) => (await api.journeys.get({ workspace, journey: "loan" })).text;
 
 /** The removed and added lines, in order. */
 function difference(before: string, after: string) {
@@ -38,9 +38,9 @@ function difference(before: string, after: string) {
 
 const card = (page: Page, stage: string) => page.locator(`[data-stage="${stage}"]`);
 const row = (page: Page, stage: string, way: number) => card(page, stage).locator(`[data-way="${way}"]`);
-const text = (page: Page) => page.locator(".cm-content");
+const codeEditor = (page: Page) => page.locator(".cm-content");
 /** Waits until the canvas stops moving, for example after a form opens, so that a drag hits its target. */
-async function settled(page: Page) {
+async function waitForCanvas(page: Page) {
   await page.locator('[data-settled="true"]').waitFor();
   await page.locator(".react-flow__viewport").evaluate(async (picture: HTMLElement) => {
     let last = "";
@@ -52,12 +52,12 @@ async function settled(page: Page) {
     }
   });
 }
-const leadsTo = (page: Page) => expect.poll(() => page.getByLabel("Next stage").inputValue());
+const expectNextStage = (page: Page) => expect.poll(() => page.getByLabel("Next stage").inputValue());
 
 describe("the builder", () => {
   test("a wait is changed on the canvas and published; the text differs in that line only", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(await published("wait"));
+    await user.open(await publishExample("wait"));
     await user.link("Edit").waitFor();
     user.begin();
     await user.click(user.link("Edit"));
@@ -73,7 +73,7 @@ describe("the builder", () => {
     await user.click(user.button("Publish version 2"));
     expect(user.clicks).toBe(2);
     await user.sees("Version 2 is live");
-    expect(difference(colour, await live("wait"))).toEqual({
+    expect(difference(colourExample, await liveJourney("wait"))).toEqual({
       gone: ["        within: 3d"],
       come: ["        within: 5d"],
     });
@@ -83,23 +83,23 @@ describe("the builder", () => {
 
   test("transitions are added and redirected by dragging", async () => {
     const user = await User.with(browser, inject("console"), { width: 1900, height: 1400 });
-    await user.open(`${await published("arrows")}/edit`);
+    await user.open(`${await publishExample("arrows")}/edit`);
     const { page } = user;
-    await settled(page);
+    await waitForCanvas(page);
     await card(page, "live").hover();
     await card(page, "live").locator('[data-handleid="new"]').dragTo(card(page, "abandoned"));
     await row(page, "live", 2).waitFor();
-    await leadsTo(page).toBe("abandoned");
+    await expectNextStage(page).toBe("abandoned");
     // The trigger is still blank, and has the focus.
     await user.sees("Enter a signal.");
     await page.keyboard.type("loan.closed\n");
-    await settled(page);
+    await waitForCanvas(page);
     await row(page, "nudged", 2).hover();
     await row(page, "nudged", 2).locator("[data-handleid]").dragTo(card(page, "live"));
     await row(page, "nudged", 2).click();
-    await leadsTo(page).toBe("live");
+    await expectNextStage(page).toBe("live");
     // Dropping an arrow on empty canvas creates a stage, and one undo removes it.
-    await settled(page);
+    await waitForCanvas(page);
     await card(page, "live").hover();
     const pane = await page.locator(".react-flow__pane").boundingBox();
     if (!pane) throw new Error("nothing is drawn");
@@ -112,7 +112,7 @@ describe("the builder", () => {
     await user.click(user.button("Publish…"));
     await user.click(user.button("Publish version 2"));
     await user.sees("Version 2 is live");
-    expect(difference(colour, await live("arrows"))).toEqual({
+    expect(difference(colourExample, await liveJourney("arrows"))).toEqual({
       gone: ["      - { to: abandoned, after: 11d }"],
       come: ["      - { to: live, after: 11d }", "      - to: abandoned", "        on: loan.closed"],
     });
@@ -121,7 +121,7 @@ describe("the builder", () => {
 
   test("with the keyboard alone: a stage is added and named, transitions are added and reordered, and all is undone", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(`${await published("keys")}/edit`);
+    await user.open(`${await publishExample("keys")}/edit`);
     const { page } = user;
     const drawing = page.getByRole("tree", { name: "Stages of Quick loan" });
     await drawing.focus();
@@ -159,11 +159,11 @@ describe("the builder", () => {
     { tags: ["slow"] },
     async () => {
       const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-      const address = `${await published("wrong")}/edit`;
+      const address = `${await publishExample("wrong")}/edit`;
       await user.open(address);
       const { page } = user;
       await user.click(user.button("Code"));
-      await text(page).getByText("within: 3d").click();
+      await codeEditor(page).getByText("within: 3d").click();
       await page.keyboard.press("End");
       await page.keyboard.press("Enter");
       await page.keyboard.type("wen");
@@ -173,7 +173,7 @@ describe("the builder", () => {
       await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
       await user.click(user.button("1 problem"));
       await user.click(user.button(/^Line 39 wen /));
-      await text(page).getByText("wen").waitFor();
+      await codeEditor(page).getByText("wen").waitFor();
       await page.keyboard.press("Control+s");
       await user.sees(/Draft saved at/);
       await user.open(address);
@@ -189,28 +189,36 @@ describe("the builder", () => {
 
   test("publishing does not overwrite a version that went live meanwhile", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open(`${await published("conflict")}/edit#at=live`);
+    await user.open(`${await publishExample("conflict")}/edit#at=live`);
     await user.page.getByLabel("Name", { exact: true }).fill("Running");
     await user.page.keyboard.press("Enter");
     await user.click(user.button("Publish…"));
     await user.sees("Changes to version 1");
-    await api.journeys.publish({ workspace: "conflict", text: colour.replace("Quick loan", "Fast loan"), actor: "Bo" });
+    await api.journeys.publish({
+      workspace: "conflict",
+      text: colourExample.replace("Quick loan", "Fast loan"),
+      actor: "Bo",
+    });
     await user.click(user.button("Publish version 2"));
     await user.sees("Another version went live in the meantime");
     await user.sees(/Version 2 by Bo is live now and would be replaced/);
-    expect(await live("conflict")).toContain("Fast loan");
+    expect(await liveJourney("conflict")).toContain("Fast loan");
   });
 
   test("an earlier version is restored, and duplicated as a draft", async () => {
-    const address = await published("restore");
-    await api.journeys.publish({ workspace: "restore", text: colour.replace("Quick loan", "Fast loan"), actor: "Bo" });
+    const address = await publishExample("restore");
+    await api.journeys.publish({
+      workspace: "restore",
+      text: colourExample.replace("Quick loan", "Fast loan"),
+      actor: "Bo",
+    });
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     const dialog = user.page.getByRole("dialog");
     await user.open(`${address}#version=1`);
     await user.click(user.button("Restore this version…"));
     await user.click(dialog.getByRole("button", { name: "Restore version 1" }));
     await user.sees("Version 1 is live again");
-    expect(await live("restore")).toBe(colour);
+    expect(await liveJourney("restore")).toBe(colourExample);
 
     await user.pick("More actions", "Duplicate…");
     // The ID derived from this name is the original's.
@@ -218,17 +226,17 @@ describe("the builder", () => {
     await user.click(dialog.getByRole("button", { name: "Duplicate" }));
     await user.sees(/Draft saved at/);
     const { draft } = await api.journeys.getDraft({ workspace: "restore", journey: "loan_2" });
-    expect(difference(colour, draft?.text ?? "").come).toEqual([
+    expect(difference(colourExample, draft?.text ?? "").come).toEqual([
       "journey: loan_2",
       "title: Loan",
       `        where: signal.data.journey == "loan_2"`,
     ]);
-    expect(await live("restore")).toBe(colour);
+    expect(await liveJourney("restore")).toBe(colourExample);
   });
 
   test("a test customer is run with two clicks, saved as a test, and fails after a change", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1400 });
-    await user.open(`${await published("try")}/edit`);
+    await user.open(`${await publishExample("try")}/edit`);
     const { page } = user;
     await user.button("Publish…").waitFor();
     user.begin();
@@ -265,7 +273,7 @@ describe("the builder", () => {
   });
 
   test("a template that cannot be rendered fails in the test panel, and is reported once", async () => {
-    const address = await published("template");
+    const address = await publishExample("template");
     await api.templates.put({
       workspace: "template",
       name: "welcome",
@@ -284,7 +292,7 @@ describe("the builder", () => {
     "two people change one draft: both texts are shown, and nothing is overwritten",
     { tags: ["slow"] },
     async () => {
-      const address = `${await published("shared")}/edit#at=live`;
+      const address = `${await publishExample("shared")}/edit#at=live`;
       const kim = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
       await kim.open(address);
       await kim.page.getByLabel("Name", { exact: true }).waitFor();
@@ -310,8 +318,8 @@ describe("the builder", () => {
     },
   );
 
-  test("recorded signals show what a change would have done", async () => {
-    const address = await published("replay");
+  test("replaying recorded signals shows the effect of a change", async () => {
+    const address = await publishExample("replay");
     const who = ["ann", "bob", "cy"];
     await send(
       api,

@@ -1,21 +1,21 @@
 // Journeys are built from a blank canvas, tested and published with the forms alone.
 import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
-import { plain } from "../src/document";
+import { parsePlainValue } from "../src/document";
 import { blankCanvas, button, choose, enter, field, group } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves, type User } from "./user";
-import { run, send } from "./world";
+import { releaseAllUsers, type User } from "./user";
+import { runId, send } from "./world";
 
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const liveJourney = async (workspace: string, journey: string) =>
-  plain((await api.journeys.get({ workspace, journey })).text);
+  parsePlainValue((await api.journeys.get({ workspace, journey })).text);
 const draftIds = async (workspace: string) =>
   (await api.journeys.listDrafts({ workspace })).drafts.map(({ journey }) => journey).toSorted();
-const to = "{{ customer.email }}";
+const customerAddress = "{{ customer.email }}";
 
 const footer = "\n\nUnsubscribe (unsubscribe:)";
 
@@ -26,7 +26,7 @@ async function readFirstEmail(user: User, workspace: string, subject: string, te
 }
 
 test("an abandoned cart: an email every three days until the purchase", async () => {
-  const workspace = `cart-${run}`;
+  const workspace = `cart-${runId}`;
   await api.templates.put({
     workspace,
     name: "cart_reminder",
@@ -94,7 +94,7 @@ test("an abandoned cart: an email every three days until the purchase", async ()
       {
         stage: "cart_open",
         title: "Cart open",
-        repeat: [{ every: "3d", at_most: 3, do: [{ email: { to, template: "cart_reminder" } }] }],
+        repeat: [{ every: "3d", at_most: 3, do: [{ email: { to: customerAddress, template: "cart_reminder" } }] }],
         transitions: [
           { to: "purchased", on: "order.placed" },
           { to: "lost", after: "14d" },
@@ -104,7 +104,7 @@ test("an abandoned cart: an email every three days until the purchase", async ()
         stage: "purchased",
         title: "Purchased",
         end: "converted",
-        enter: [{ email: { to, subject: "Thank you", text: `Your order is on its way.${footer}` } }],
+        enter: [{ email: { to: customerAddress, subject: "Thank you", text: `Your order is on its way.${footer}` } }],
       },
       { stage: "lost", end: "lost" },
     ],
@@ -121,7 +121,7 @@ test(
   "a webinar: a confirmation, reminders that follow the date, and a sales task for attendees",
   { tags: ["slow"], timeout: 240_000 },
   async () => {
-    const workspace = `webinar-${run}`;
+    const workspace = `webinar-${runId}`;
     const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
     await enter(panel, "Name", "Webinar 2027");
     await enter(panel, "Signal", "webinar.registered");
@@ -215,7 +215,7 @@ test(
           enter: [
             {
               email: {
-                to,
+                to: customerAddress,
                 subject: "You are registered",
                 text: `Thanks for registering, {{ customer.name }}.\nSee you there!${footer}`,
               },
@@ -225,7 +225,9 @@ test(
             {
               before: "vars.starts",
               by: ["1d", "1h"],
-              do: [{ email: { to, subject: "Reminder {{ round }}", text: `We start soon.${footer}` } }],
+              do: [
+                { email: { to: customerAddress, subject: "Reminder {{ round }}", text: `We start soon.${footer}` } },
+              ],
             },
           ],
           transitions: [
@@ -285,7 +287,7 @@ test(
   "a loan: entry options, filtered documents, earlier signals and typed values, with fields from the catalogue",
   { tags: ["slow"], timeout: 240_000 },
   async () => {
-    const workspace = `loan-${run}`;
+    const workspace = `loan-${runId}`;
     const endpoint = { name: "scoring", url: `${inject("console")}/score` };
     await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
     const who = "ann@example.com";
@@ -381,7 +383,7 @@ test(
 );
 
 test("a new journey is saved as a draft of its own, and never replaces another journey", async () => {
-  const workspace = `drafts-${run}`;
+  const workspace = `drafts-${runId}`;
   const existing = (id: string) => `journey: ${id}\nentry: [{ on: a }]\nstages: [{ stage: one, end: done }]\n`;
   await api.journeys.publish({ workspace, text: existing("webinar"), actor: "Ada" });
   await api.journeys.publish({ workspace, text: existing("deleted"), actor: "Ada" });
@@ -418,7 +420,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
 });
 
 test("mistakes are reported at the field, and an expression that fits no row is left alone", async () => {
-  const workspace = `mistakes-${run}`;
+  const workspace = `mistakes-${runId}`;
   const text = `journey: shop
 entry: [{ on: a }]
 stages:

@@ -3,8 +3,8 @@ import { readFile } from "node:fs/promises";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -12,7 +12,7 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const webinar = `
 journey: webinar
@@ -36,7 +36,7 @@ const upload = (user: User, buffer: Buffer) =>
   user.page.getByLabel("CSV file").setInputFiles({ name: "people.csv", mimeType: "text/csv", buffer });
 
 test("the catalogue shows each type's fields and journeys, and the type that was misspelt", async () => {
-  const workspace = `catalogue-${run}`;
+  const workspace = `catalogue-${runId}`;
   const user = await visit(workspace, "");
   await user.click(user.page.getByRole("navigation").getByRole("link", { name: /^Signals/ }));
   await user.sees("No signals received yet");
@@ -65,7 +65,7 @@ test("the catalogue shows each type's fields and journeys, and the type that was
 });
 
 test("the live feed shows signals as they arrive, and catches up after a pause", async () => {
-  const workspace = `feed-${run}`;
+  const workspace = `feed-${runId}`;
   await publish(api, webinar, "Kim", workspace);
   const user = await visit(workspace, "signals/live");
   await user.sees("Waiting for signals");
@@ -88,7 +88,7 @@ test("the live feed shows signals as they arrive, and catches up after a pause",
 });
 
 test("customers are browsed page by page, found by name, and corrected", async () => {
-  const workspace = `browse-${run}`;
+  const workspace = `browse-${runId}`;
   const crowd = Array.from({ length: 60 }, (_, n) => ({ who: `c${n}@example.com`, attributes: { city: "Rome" } }));
   const zoe = { who: "z@example.com", attributes: { name: "Zoë Müller", city: "Pariss" } };
   await send(
@@ -127,7 +127,7 @@ test("customers are browsed page by page, found by name, and corrected", async (
 });
 
 test("a file from Excel enrols its people once, after saying how many will be contacted", async () => {
-  const workspace = `enrol-${run}`;
+  const workspace = `enrol-${runId}`;
   await publish(api, webinar, "Kim", workspace);
   await send(api, [{ who: "bo@example.com", type: "email.unsubscribed" }], workspace);
   const lines = [
@@ -195,7 +195,7 @@ test("a file from Excel enrols its people once, after saying how many will be co
 });
 
 test("a long enrolment shows its progress, stops, and continues", async () => {
-  const workspace = `enrol-long-${run}`;
+  const workspace = `enrol-long-${runId}`;
   const quiet =
     "journey: quiet\nentry: [{ on: a.b }]\nstages: [{ stage: in, transitions: [{ to: out, on: a.c }] }, { stage: out, end: done }]";
   await publish(api, quiet, "Kim", workspace);
@@ -221,7 +221,7 @@ test("a long enrolment shows its progress, stops, and continues", async () => {
 });
 
 test("a contact list is reviewed, imported without a journey, and changes nothing the second time", async () => {
-  const workspace = `contacts-${run}`;
+  const workspace = `contacts-${runId}`;
   const birthday = `
 journey: birthday
 entry: [{ date: customer.birthday, every: year, per_day: 100 }]
@@ -269,7 +269,7 @@ stages: [{ stage: greeted, end: done }]`;
 });
 
 test("an enrolment records the file's opt-outs by default", async () => {
-  const workspace = `opt-outs-${run}`;
+  const workspace = `opt-outs-${runId}`;
   await publish(api, webinar, "Kim", workspace);
   const user = await visit(workspace, "customers/enrol");
   await upload(user, Buffer.from("Email,Consent\nann@example.com,no\nbo@example.com,pending\n"));

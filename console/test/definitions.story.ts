@@ -3,16 +3,16 @@ import { join } from "node:path";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { run, send, type Step } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId, send, type Step } from "./world";
 
 const browser = await sharedBrowser();
-const workspace = `definitions-${run}`;
-const here = `/w/${workspace}/paths`;
+const workspace = `definitions-${runId}`;
+const basePath = `/w/${workspace}/paths`;
 const api = () => apiOf(inject("server")).paths;
 
 /** Saves a screenshot if PICTURES names a directory. */
-async function picture({ page }: User, name: string) {
+async function saveScreenshot({ page }: User, name: string) {
   if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `definitions-${name}.png`) });
 }
 
@@ -29,16 +29,16 @@ beforeAll(async () => {
   });
   await send(apiOf(inject("server")), steps.flat(), workspace);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 test("a definition is built in the form, previewed, published, turned off and deleted", async () => {
   const user = await User.with(browser, inject("console"));
   const { page } = user;
-  await user.open(here);
+  await user.open(basePath);
   await user.click(user.link("Definitions"));
   await user.click(user.button("New definition…"));
   await page.getByLabel("Title").fill("First order");
-  await picture(user, "new");
+  await saveScreenshot(user, "new");
   await user.click(user.button("Create definition"));
   for (const [at, [name, signal]] of Object.entries({ Visited: "shop.seen", Paid: "shop.paid" }).entries()) {
     await user.click(user.button("Add stage"));
@@ -51,7 +51,7 @@ test("a definition is built in the form, previewed, published, turned off and de
   await user.sees("10 customers · 14 events · 40% converted");
   await page.getByLabel("Condition").last().fill("signal.data.amount >");
   await user.sees("The definition is not valid yet");
-  await picture(user, "invalid");
+  await saveScreenshot(user, "invalid");
   await page.getByLabel("Condition").last().fill("signal.data.amount >= 100");
   await page.getByLabel("New variable").fill("amount");
   await user.click(user.button("Add variable"));
@@ -63,18 +63,18 @@ test("a definition is built in the form, previewed, published, turned off and de
 
   await page.reload();
   await user.sees("20% converted");
-  await picture(user, "form");
+  await saveScreenshot(user, "form");
   await user.click(user.button("YAML"));
   const editor = page.getByLabel("Definition as YAML");
   expect(await editor.innerText()).toContain("amount: signal.data.amount");
   await editor.press("Control+End");
   await page.keyboard.insertText("ends: { after: 1d } # one visit\n");
   await user.sees("14 paths of 10 customers");
-  await picture(user, "yaml");
+  await saveScreenshot(user, "yaml");
   await user.click(user.button("Form"));
   expect(await page.getByLabel("End after inactivity").inputValue()).toBe("1d");
   await user.click(user.button("Publish…"));
-  await picture(user, "publish");
+  await saveScreenshot(user, "publish");
   await user.click(page.getByRole("dialog").getByRole("button", { name: "Publish" }));
   await user.sees("Version 1 is live · No changes");
   const name = "first_order";
@@ -88,10 +88,10 @@ test("a definition is built in the form, previewed, published, turned off and de
   await user.click(user.button("Turn off"));
   await row.getByRole("switch", { checked: false }).waitFor();
   expect((await api().getDefinition({ workspace, name })).definition?.active).toBe(false);
-  await picture(user, "list");
+  await saveScreenshot(user, "list");
   expect(await user.barriers()).toEqual([]);
   await user.click(row.getByRole("button", { name: /^Delete/ }));
-  await picture(user, "delete");
+  await saveScreenshot(user, "delete");
   await user.click(user.button("Delete definition"));
   await row.waitFor({ state: "detached" });
   expect(user.errors).toEqual([]);
@@ -100,13 +100,13 @@ test("a definition is built in the form, previewed, published, turned off and de
 test("a draft that someone else changed is not overwritten, and cannot replace another definition", async () => {
   const user = await User.with(browser, inject("console"));
   const name = "shared";
-  await user.open(`${here}/definitions/${name}`);
+  await user.open(`${basePath}/definitions/${name}`);
   await user.sees("Nothing to preview yet");
   const theirs = "paths: visits\ntitle: Ada's\ntouchpoints: shop.paid\n";
   await api().putDefinitionDraft({ workspace, name, text: theirs, actor: "Ada" });
   await user.page.getByLabel("Title").fill("Mine");
   await user.sees("Ada changed this draft.");
-  await picture(user, "conflict");
+  await saveScreenshot(user, "conflict");
   expect((await api().listDefinitionDrafts({ workspace, name })).drafts[0]?.text).toBe(theirs);
   await user.click(user.button("Use their version"));
   await user.sees("4 customers · 4 events");
@@ -123,17 +123,17 @@ test("a draft that someone else changed is not overwritten, and cannot replace a
 
 test("Path Finder tells paths from customers, filters events by time and warns of unknown activities", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#of=visits&view=funnel&step=shop.seen&step=shop.paid`);
+  await user.open(`${basePath}#of=visits&view=funnel&step=shop.seen&step=shop.paid`);
   await user.sees(/^14 paths of 10 customers · 18 events/);
   // These paths ended after a day, although the funnel's window is still open.
   await user.sees("Dropped off: 10");
   await user.pick("Add filter", "Event date");
   await user.pick("Event date", "Events in the last 7 days");
   await user.sees(/^4 customers · 8 events/);
-  await user.open(`${here}#view=funnel&step=shop.seen&step=shop.paid&only={"lacks":"shop.Paid"}`);
+  await user.open(`${basePath}#view=funnel&step=shop.seen&step=shop.paid&only={"lacks":"shop.Paid"}`);
   await user.sees('no activity called "shop.Paid"; did you mean "shop.paid"?');
   await user.sees("Still in time: 6");
-  await picture(user, "warning");
+  await saveScreenshot(user, "warning");
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });

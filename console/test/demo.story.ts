@@ -4,7 +4,7 @@ import { settingsParts } from "../src/routing/route";
 import { sharedBrowser } from "./browser";
 import { type Sojourn, startDemo } from "./server";
 import { findSmallText } from "./small-text";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 
@@ -13,7 +13,7 @@ let demo: Sojourn;
 beforeAll(async () => {
   demo = await startDemo(200);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(() => demo.stop());
 
 async function visit(address: string) {

@@ -2,13 +2,13 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-function large(stages: number): string {
+function largeJourney(stages: number): string {
   const lines = Array.from({ length: stages }, (_, at) => {
     const next = `{ to: s${(at + 1) % stages}, on: a.b }`;
     return `  - { stage: s${at}, transitions: [${next}, { to: s${(at * 7 + 3) % stages}, after: 3d }] }`;
@@ -33,9 +33,9 @@ test("two clicks from Home show where customers are in a journey, and who", asyn
   expect(user.errors).toEqual([]);
 });
 
-test("500 stages with 1,000 arrows are moved without being drawn again", { tags: ["slow"] }, async () => {
+test("a diagram of 500 stages and 1,000 arrows pans without re-rendering", { tags: ["slow"] }, async () => {
   const workspace = "large";
-  await apiOf(inject("server")).journeys.publish({ workspace, text: large(500), actor: "Ada" });
+  await apiOf(inject("server")).journeys.publish({ workspace, text: largeJourney(500), actor: "Ada" });
   const user = await User.with(browser, inject("console"), { width: 1500, height: 900 });
   const { page } = user;
   // Function calls measure the page's work on any machine. `npm run frames` measures its speed.
@@ -71,7 +71,7 @@ test("500 stages with 1,000 arrows are moved without being drawn again", { tags:
   expect(user.errors).toEqual([]);
 });
 
-test("an end that many ways lead to is named in rows, and drawn when it is chosen; far away only titles are left", async () => {
+test("an end stage with many incoming transitions is drawn only when selected, and zooming out leaves only titles", async () => {
   const stages = ["a", "b", "c", "d", "e"].map(
     (name, at, all) =>
       `  - { stage: ${name}, transitions: [{ to: ${all[at + 1] ?? "won"}, on: x.y }, { to: lost, after: 3d }] }`,

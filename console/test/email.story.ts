@@ -4,8 +4,8 @@ import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { SuppressionReason } from "../src/api/messaging/suppressions";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -13,10 +13,10 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 /** Sends one email for each `news.issued`, until the customer orders. */
-const news = `
+const newsJourney = `
 journey: news
 title: Newsletter
 entry: [{ on: news.issued }]
@@ -28,10 +28,10 @@ stages:
   - { stage: gone, end: lost }
 `;
 
-const issue = (workspace: string, who: string, number: number) =>
+const sendIssue = (workspace: string, who: string, number: number) =>
   send(api, [{ who, type: "news.issued", data: { issue: number } }], workspace);
 
-const subjects = (workspace: string) =>
+const expectSubjects = (workspace: string) =>
   expect.poll(async () => (await api.templates.listInbox({ workspace })).messages.map(({ email }) => email?.subject));
 
 async function visit(workspace: string, page: string) {
@@ -43,7 +43,7 @@ async function visit(workspace: string, page: string) {
 const htmlPart = (user: User) => user.page.frameLocator("iframe[title='HTML part']");
 
 test("a template is previewed for a customer as the server renders it, and a test arrives in the inbox", async () => {
-  const workspace = `preview-${run}`;
+  const workspace = `preview-${runId}`;
   await send(
     api,
     [{ who: "ann@example.com", type: "crm.synced", attributes: { name: "Ann<b> Lee", city: "Oslo" } }],
@@ -96,8 +96,8 @@ test("a template is previewed for a customer as the server renders it, and a tes
 });
 
 test("saving a template and publishing its journey both warn of a value that the journey lacks", async () => {
-  const workspace = `values-${run}`;
-  const journey = news.replace(/subject: .* it"/, "template: issue");
+  const workspace = `values-${runId}`;
+  const journey = newsJourney.replace(/subject: .* it"/, "template: issue");
   await api.templates.put({ workspace, name: "issue", text: "Subject: News\n\nHello", actor: "kim" });
   await api.journeys.publish({ workspace, text: journey, actor: "kim" });
   const user = await visit(workspace, "templates/issue");
@@ -123,7 +123,7 @@ test("saving a template and publishing its journey both warn of a value that the
 });
 
 test("a layout and a template are written with the toolbar, and the journey sends what the preview showed", async () => {
-  const workspace = `toolbar-${run}`;
+  const workspace = `toolbar-${runId}`;
   await send(api, [{ who: "ann@example.com", type: "crm.synced", attributes: { city: "Oslo" } }], workspace);
   const user = await visit(workspace, "templates");
   const { page } = user;
@@ -183,7 +183,7 @@ stages: [{ stage: sent, end: done }]
   await user.click(user.button("Publish version 2"));
   await user.sees("Version 2 is live");
   await send(api, [{ who: "ann@example.com", type: "sale.began", data: { code: "B2" } }], workspace);
-  await subjects(workspace).toEqual(["Spring in Oslo"]);
+  await expectSubjects(workspace).toEqual(["Spring in Oslo"]);
   await user.open(`/w/${workspace}/inbox`);
   await user.sees("Three days only");
   await user.click(user.button("Plain text"));
@@ -197,7 +197,7 @@ stages: [{ stage: sent, end: done }]
 });
 
 test("a template gets a language as a tab, and an earlier revision is restored", async () => {
-  const workspace = `languages-${run}`;
+  const workspace = `languages-${runId}`;
   const put = (text: string) => api.templates.put({ workspace, name: "welcome", text, actor: "Ada" });
   await put("Subject: First\n\nHello");
   await put("Subject: Second\n\nHello\n\n[Unsubscribe](unsubscribe:)");
@@ -236,7 +236,7 @@ test("a template gets a language as a tab, and an earlier revision is restored",
 });
 
 test("the default email greets by first name and names the company, and fields complete as they are typed", async () => {
-  const workspace = `starter-${run}`;
+  const workspace = `starter-${runId}`;
   await send(
     api,
     [{ who: "ann@example.com", type: "crm.synced", attributes: { first_name: "Ann", city: "Oslo" } }],
@@ -277,7 +277,7 @@ test("the default email greets by first name and names the company, and fields c
 });
 
 test("scripts and forms in a template do nothing in the preview", async () => {
-  const workspace = `inert-${run}`;
+  const workspace = `inert-${runId}`;
   const text = [
     "Subject: Hi\n",
     "<style>.loud { font-size: 40px }</style>",
@@ -296,7 +296,7 @@ test("scripts and forms in a template do nothing in the preview", async () => {
 });
 
 test("a template shows its errors once, and never overwrites a colleague's version", { tags: ["slow"] }, async () => {
-  const workspace = `editor-${run}`;
+  const workspace = `editor-${runId}`;
   await api.templates.put({ workspace, name: "welcome", text: "Subject: Hi\n\nFirst", actor: "Ada" });
   const user = await visit(workspace, "templates/welcome");
   const message = user.page.getByLabel("Message");
@@ -319,13 +319,13 @@ test("a template shows its errors once, and never overwrites a colleague's versi
 });
 
 test("the inbox shows a journey's email, finds it by recipient and links to the customer", async () => {
-  const workspace = `inbox-${run}`;
-  await publish(api, news, "Ada", workspace);
+  const workspace = `inbox-${runId}`;
+  await publish(api, newsJourney, "Ada", workspace);
   const user = await visit(workspace, "");
   await user.click(user.link("Inbox"));
   await user.sees("No email yet");
-  await issue(workspace, "ann@example.com", 1);
-  await issue(workspace, "bob@example.com", 2);
+  await sendIssue(workspace, "ann@example.com", 1);
+  await sendIssue(workspace, "bob@example.com", 2);
   const messages = user.page.getByRole("list", { name: "Messages" }).getByRole("link");
   await expect.poll(() => messages.count()).toBe(2);
   await user.page.getByLabel("Search by recipient").fill("ANN@");
@@ -339,17 +339,17 @@ test("the inbox shows a journey's email, finds it by recipient and links to the 
 });
 
 test("support unsubscribes and resubscribes a customer, and the timeline says why an email was skipped", async () => {
-  const workspace = `consent-${run}`;
-  await publish(api, news, "Ada", workspace);
-  await issue(workspace, "ann@example.com", 1);
-  await subjects(workspace).toEqual(["Issue 1"]);
+  const workspace = `consent-${runId}`;
+  await publish(api, newsJourney, "Ada", workspace);
+  await sendIssue(workspace, "ann@example.com", 1);
+  await expectSubjects(workspace).toEqual(["Issue 1"]);
   const user = await visit(workspace, "customers#email=ann@example.com");
   const consent = user.page.getByRole("region", { name: "Consent" });
   await consent.getByText("No opt-out").waitFor();
   await user.click(user.button("Unsubscribe…"));
   await user.click(user.button("Unsubscribe customer"));
   await consent.getByText("Unsubscribed", { exact: true }).waitFor();
-  await issue(workspace, "ann@example.com", 2);
+  await sendIssue(workspace, "ann@example.com", 2);
   await user.sees(/skipped: .*unsubscribed/);
 
   await user.click(user.button("Resubscribe…"));
@@ -358,15 +358,15 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Resubscribe customer"));
   await consent.getByText("Resubscribed").waitFor();
-  await issue(workspace, "ann@example.com", 3);
-  await subjects(workspace).toEqual(["Issue 3", "Issue 1"]);
+  await sendIssue(workspace, "ann@example.com", 3);
+  await expectSubjects(workspace).toEqual(["Issue 3", "Issue 1"]);
 
   await api.suppressions.add({
     workspace,
     suppressions: [{ address: "ann@example.com", reason: SuppressionReason.HARD_BOUNCE }],
     actor: "Ada",
   });
-  await issue(workspace, "ann@example.com", 4);
+  await sendIssue(workspace, "ann@example.com", 4);
   await user.sees(/skipped: .*suppression list \(hard bounce\)/);
   await user.click(consent.getByRole("link"));
   await user.page.getByRole("row", { name: /ann@example.com Hard bounce/ }).waitFor();
@@ -374,7 +374,7 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
 });
 
 test("the suppression list is filled, searched, exported and imported again", async () => {
-  const workspace = `suppressions-${run}`;
+  const workspace = `suppressions-${runId}`;
   const user = await visit(workspace, "");
   const rows = user.page.locator("tbody tr");
   const upload = async (content: string) => {
@@ -434,8 +434,8 @@ test("the suppression list is filled, searched, exported and imported again", as
 });
 
 test("a topic is defined in the settings, and support unsubscribes a customer from it", async () => {
-  const workspace = `topics-${run}`;
-  await publish(api, news, "Ada", workspace);
+  const workspace = `topics-${runId}`;
+  await publish(api, newsJourney, "Ada", workspace);
   const user = await visit(workspace, "settings/messaging");
   await user.click(user.button("Add topic"));
   await user.page.getByLabel("Title", { exact: true }).fill("Weekly news");
@@ -444,9 +444,9 @@ test("a topic is defined in the settings, and support unsubscribes a customer fr
   await user.click(user.button("Save changes"));
   await user.sees(/^Saved .* by Kim/);
   expect((await api.templates.getContactPolicy({ workspace })).policy?.text).toContain("postpone: true");
-  await publish(api, `${news}topic: weekly_news\n`, "Ada", workspace);
-  await issue(workspace, "ann@example.com", 1);
-  await subjects(workspace).toEqual(["Issue 1"]);
+  await publish(api, `${newsJourney}topic: weekly_news\n`, "Ada", workspace);
+  await sendIssue(workspace, "ann@example.com", 1);
+  await expectSubjects(workspace).toEqual(["Issue 1"]);
 
   await user.click(user.link("Customers"));
   await user.click(user.link("ann@example.com"));
@@ -460,8 +460,8 @@ test("a topic is defined in the settings, and support unsubscribes a customer fr
 });
 
 test("caps and quiet hours set in the form hold back email, and an exit withdraws it", async () => {
-  const workspace = `policy-${run}`;
-  await publish(api, news, "Ada", workspace);
+  const workspace = `policy-${runId}`;
+  await publish(api, newsJourney, "Ada", workspace);
   const user = await visit(workspace, "settings/messaging");
   await user.click(user.button("Add cap"));
   await user.page.getByLabel("Maximum messages").fill("1");
@@ -470,9 +470,9 @@ test("caps and quiet hours set in the form hold back email, and an exit withdraw
   await user.press("Enter");
   await user.click(user.button("Save changes"));
   await user.sees(/^Saved .* by Kim/);
-  await issue(workspace, "ann@example.com", 1);
-  await subjects(workspace).toEqual(["Issue 1"]);
-  await issue(workspace, "ann@example.com", 2);
+  await sendIssue(workspace, "ann@example.com", 1);
+  await expectSubjects(workspace).toEqual(["Issue 1"]);
+  await sendIssue(workspace, "ann@example.com", 2);
 
   await user.page.reload();
   expect(await user.page.getByLabel("Maximum messages").inputValue()).toBe("1");
@@ -491,7 +491,7 @@ test("caps and quiet hours set in the form hold back email, and an exit withdraw
 
   await user.open(`/w/${workspace}/customers#email=ann@example.com`);
   await user.sees(/Issue 2.* skipped: .*at most 1/);
-  await issue(workspace, "bob@example.com", 3);
+  await sendIssue(workspace, "bob@example.com", 3);
   await user.open(`/w/${workspace}/customers#email=bob@example.com`);
   await user.sees(/waiting: .*quiet hours/);
   await user.page.getByRole("list", { name: "Pending actions" }).getByText("Issue 3").waitFor();
@@ -502,16 +502,16 @@ test("caps and quiet hours set in the form hold back email, and an exit withdraw
   const end = new Date(Date.now() + 15_000).toISOString().slice(11, 19);
   const text = `quiet: [{ of: email, from: "${hoursFromNow(-1)}", to: "${end}" }]`;
   await api.templates.putContactPolicy({ workspace, text, actor: "Ada" });
-  await issue(workspace, "cy@example.com", 4);
+  await sendIssue(workspace, "cy@example.com", 4);
   await send(api, [{ who: "cy@example.com", type: "order.paid" }], workspace);
   await user.open(`/w/${workspace}/customers#email=cy@example.com`);
   await user.sees(/Issue 4.* skipped: withdrawn/);
-  await subjects(workspace).toEqual(["Issue 1"]);
+  await expectSubjects(workspace).toEqual(["Issue 1"]);
   expect(user.errors).toEqual([]);
 });
 
 test("a refused template shows the mistake at its field, and Duplicate spares its draft", async () => {
-  const workspace = `mistakes-${run}`;
+  const workspace = `mistakes-${runId}`;
   await api.templates.put({ workspace, name: "offer", text: "Subject: Offer\n\nHello" });
   const user = await visit(workspace, "templates");
   await user.click(user.button("New template…"));

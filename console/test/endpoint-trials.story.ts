@@ -5,13 +5,13 @@ import type { AddressInfo } from "node:net";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const definition = `
 operations:
@@ -33,7 +33,7 @@ test("an administrator previews and sends a request, then restricts the workspac
   onTestFinished(() => void crm.close());
   await once(crm, "listening");
   const url = `http://127.0.0.1:${(crm.address() as AddressInfo).port}`;
-  const workspace = `trials-${run}`;
+  const workspace = `trials-${runId}`;
   await api.journeys.putEndpoint({ workspace, endpoint: { name: "crm", url, definition } });
 
   const user = await User.with(browser, inject("console"));

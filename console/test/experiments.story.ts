@@ -1,19 +1,19 @@
 // A split is built, tested and read; a version is rolled out; a journey goes from a sandbox to another workspace.
 import { afterEach, expect, inject, test } from "vitest";
-import { plain } from "../src/document";
+import { parsePlainValue } from "../src/document";
 import { sharedBrowser } from "./browser";
 import { blankCanvas, button, choose, enter, field } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const api = apiOf(inject("server"));
 const browser = await sharedBrowser();
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 test("a split is built on the canvas, and a test customer is put in each group", async () => {
-  const workspace = `split-${run}`;
+  const workspace = `split-${runId}`;
   const { user, page, panel, card, tests, block, select, publish: publishDraft } = await blankCanvas(workspace);
   await enter(panel, "Name", "Offer");
   await enter(panel, "Signal", "trial.started");
@@ -52,18 +52,21 @@ test("a split is built on the canvas, and a test customer is put in each group",
   await tests.getByText(/in group Variant of Discount/).waitFor();
 
   await publishDraft();
-  expect(plain((await api.journeys.get({ workspace, journey: "offer" })).text)).toHaveProperty(["stages", 0, "split"], {
-    name: "discount",
-    groups: [
-      { group: "control", share: 20, to: "lost", holdout: true },
-      { group: "variant", share: 80, to: "won" },
-    ],
-    metrics: [{ title: "Revenue", on: "order.paid", sum: "signal.data.amount" }],
-  });
+  expect(parsePlainValue((await api.journeys.get({ workspace, journey: "offer" })).text)).toHaveProperty(
+    ["stages", 0, "split"],
+    {
+      name: "discount",
+      groups: [
+        { group: "control", share: 20, to: "lost", holdout: true },
+        { group: "variant", share: 80, to: "won" },
+      ],
+      metrics: [{ title: "Revenue", on: "order.paid", sum: "signal.data.amount" }],
+    },
+  );
   expect(user.errors).toEqual([]);
 });
 
-const trial = `journey: trial
+const trialJourney = `journey: trial
 goal: { stage: paid, within: 14d }
 entry: [{ on: trial.started }]
 stages:
@@ -79,8 +82,8 @@ stages:
 `;
 
 test("the journey's page names the winner, and a new version is rolled out from there", async () => {
-  const workspace = `winner-${run}`;
-  await publish(api, trial, "Ada", workspace);
+  const workspace = `winner-${runId}`;
+  await publish(api, trialJourney, "Ada", workspace);
   const steps = (type: string, count: number) =>
     Array.from({ length: count }, (_, number) => ({ who: `c${number}@example.com`, type }));
   await send(api, steps("trial.started", 320), workspace);
@@ -115,9 +118,9 @@ test("the journey's page names the winner, and a new version is rolled out from 
 });
 
 test("a winner that earns less is not recommended", async () => {
-  const workspace = `revenue-${run}`;
+  const workspace = `revenue-${runId}`;
   const metrics = "      metrics: [{ title: Revenue, on: [order.paid, coupon.used], sum: signal.data.amount }]\n";
-  await publish(api, trial.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);
+  await publish(api, trialJourney.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);
   const steps = (type: string, count: number, data = {}) =>
     Array.from({ length: count }, (_, number) => ({ who: `c${number}@example.com`, type, data }));
   await send(api, steps("trial.started", 320), workspace);
@@ -146,8 +149,8 @@ test("a winner that earns less is not recommended", async () => {
 });
 
 test("without a goal, an experiment compares conversions", async () => {
-  const workspace = `no-goal-${run}`;
-  await publish(api, trial.replace(/^goal: .*\n/m, ""), "Ada", workspace);
+  const workspace = `no-goal-${runId}`;
+  await publish(api, trialJourney.replace(/^goal: .*\n/m, ""), "Ada", workspace);
   await send(api, [{ who: "ann@example.com", type: "trial.started" }], workspace);
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${workspace}/journeys/trial`);
@@ -157,7 +160,7 @@ test("without a goal, an experiment compares conversions", async () => {
   expect(user.errors).toEqual([]);
 });
 
-const order = `journey: order
+const orderJourney = `journey: order
 entry: [{ on: order.placed }]
 stages:
   - stage: placed
@@ -168,8 +171,8 @@ stages:
 `;
 
 test("a sandbox shows what it captured, and its journey is copied to another workspace", async () => {
-  const [sandbox, real] = [`rehearsal-${run}`, `real-${run}`];
-  await publish(api, trial, "Ada", real);
+  const [sandbox, real] = [`rehearsal-${runId}`, `real-${runId}`];
+  await publish(api, trialJourney, "Ada", real);
   const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
   const { page } = user;
   const dialog = page.getByRole("dialog");
@@ -183,7 +186,7 @@ test("a sandbox shows what it captured, and its journey is copied to another wor
 
   await api.journeys.putEndpoint({ workspace: sandbox, endpoint: { name: "warehouse", url: inject("server") } });
   await api.templates.put({ workspace: sandbox, name: "thanks", text: "Subject: Thank you\n\nIt is on its way." });
-  await publish(api, order, "Ada", sandbox);
+  await publish(api, orderJourney, "Ada", sandbox);
   await send(api, [{ who: "ada@example.com", type: "order.placed" }], sandbox);
   await user.link("View captured actions").click();
   const messages = page.getByRole("list", { name: "Messages" });

@@ -6,18 +6,18 @@ import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { button, choose, enter, field } from "./canvas";
 import { startRelay } from "./relay";
-import { home, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { consoleDirectory, startServing } from "./server";
+import { releaseAllUsers, User } from "./user";
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const photo = readFileSync(join(home, "..", "docs", "home.png"));
+const photo = readFileSync(join(consoleDirectory, "..", "docs", "home.png"));
 const contacts = `Email,First Name,Plan,Accepts Email Marketing
 ann@example.com,Ann,pro,yes
 bo@example.com,Bo,pro,yes
 cy@example.com,Cy,pro,no`;
 
-async function inspect(user: User, name: string) {
+async function checkPage(user: User, name: string) {
   if (process.env.PICTURES)
     await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
   expect(await user.barriers()).toEqual([]);
@@ -26,7 +26,7 @@ async function inspect(user: User, name: string) {
 async function setUpSending(user: User, port: number, publicUrl: string) {
   const { page } = user;
   await user.sees("0 of 5 done");
-  await inspect(user, "checklist");
+  await checkPage(user, "checklist");
   await user.link("Connect a provider").click();
   await enter(page, "SMTP host", "127.0.0.1");
   await choose(page, "Encryption", "None");
@@ -48,7 +48,7 @@ async function setUpSending(user: User, port: number, publicUrl: string) {
   await user.sees("Your provider accepted the email");
   await button(page, "Save settings").click();
   await user.sees("Settings saved");
-  await inspect(user, "sending");
+  await checkPage(user, "sending");
   await enter(page, "SMTP host", "localhost");
   await user.sees("Enter the password again");
 }
@@ -84,12 +84,12 @@ async function writeEmail(user: User) {
   await upload(photo);
   await page.getByRole("button", { name: "spring_sale.png", pressed: true }).waitFor();
   await enter(page, "Description", "Our new range");
-  await inspect(user, "pictures");
+  await checkPage(user, "pictures");
   await button(page, "Insert image").click();
   const shown = page.frameLocator("iframe[title='HTML part']").getByAltText("Our new range");
   // A PNG's header gives its width.
   await expect.poll(() => shown.evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(photo.readUInt32BE(16));
-  await inspect(user, "template");
+  await checkPage(user, "template");
   await button(page, "Save template").click();
   await user.button("Duplicate…").waitFor();
 }
@@ -133,13 +133,13 @@ test("a new server sends its first campaign", { tags: ["slow"] }, async () => {
   const anns = relay.received.splice(0).find(({ to }) => to === "ann@example.com");
   await fetch(/src="([^"]*\/mail\/o\/[^"]*)"/.exec(anns?.text ?? "")?.[1] ?? "");
   await user.sees(/Opened\s*1 \(50/);
-  await inspect(user, "broadcast");
+  await checkPage(user, "broadcast");
   await button(page, "Resend to non-openers…").click();
   await button(page, "Next").click();
   await page.getByLabel("Immediately").check();
   await button(page, "Next").click();
   await user.sees("1 of 1 customer will be contacted");
-  await inspect(user, "resend");
+  await checkPage(user, "resend");
   await button(page, "Send to 1 customer").click();
   await user.sees("1 of 1 done");
 

@@ -7,22 +7,22 @@ import { startSojourn } from "./server";
 import { User } from "./user";
 import { publish, send, workspace } from "./world";
 
-const stages = 500;
+const STAGE_COUNT = 500;
 /** A large journey. Each stage has one transition to the next stage, and one that leads back or far ahead. */
 const journey = [
   "journey: large",
   "entry: [{ on: a.start }]",
   "stages:",
-  ...Array.from({ length: stages - 1 }, (_, at) => {
-    const other = (at * 7 + 3) % stages;
+  ...Array.from({ length: STAGE_COUNT - 1 }, (_, at) => {
+    const other = (at * 7 + 3) % STAGE_COUNT;
     const ways = `{ to: s${at + 1}, on: a.next }, { to: s${other === at ? at + 1 : other}, on: a.jump }`;
     return `  - { stage: s${at}, transitions: [${ways}] }`;
   }),
-  `  - { stage: s${stages - 1}, end: done }`,
+  `  - { stage: s${STAGE_COUNT - 1}, end: done }`,
 ].join("\n");
 
 /** Measures frames per second while `act` runs. */
-async function frames(page: Page, act: () => Promise<void>): Promise<number> {
+async function measureFrameRate(page: Page, act: () => Promise<void>): Promise<number> {
   await page.evaluate(() => {
     const counted = { frames: 0, from: performance.now() };
     const count = () => {
@@ -39,7 +39,7 @@ async function frames(page: Page, act: () => Promise<void>): Promise<number> {
   });
 }
 
-test("large drawings and long lists move smoothly", { timeout: 300_000 }, async () => {
+test("large diagrams and long lists move smoothly", { timeout: 300_000 }, async () => {
   const browser = await launch([]);
   const sojourn = await startSojourn();
   try {
@@ -53,12 +53,12 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
     await drawing.waitFor({ timeout: 120_000 });
     await page
       .locator(".react-flow__node")
-      .nth(stages - 2)
+      .nth(STAGE_COUNT - 2)
       .waitFor({ state: "attached" });
     const box = await drawing.boundingBox();
     if (!box) throw new Error("the drawing is not in sight");
     const [x, y] = [box.x + box.width / 2, box.y + 20];
-    const moved = await frames(page, async () => {
+    const moved = await measureFrameRate(page, async () => {
       await page.mouse.move(x, y);
       await page.mouse.down();
       for (let step = 0; step < 240; step += 1) {
@@ -69,15 +69,15 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
     });
     await user.open(`/w/${workspace}/executions`);
     await user.sees("10,000 records");
-    const scrolled = await frames(page, async () => {
+    const scrolled = await measureFrameRate(page, async () => {
       for (let step = 0; step < 240; step += 1) {
         await page.mouse.wheel(0, 120);
         await page.waitForTimeout(10);
       }
     });
-    const edges = 2 * (stages - 1);
+    const edges = 2 * (STAGE_COUNT - 1);
     console.log(
-      `${stages} stages, ${edges} ways, moved: ${moved.toFixed(0)} frames/s; 10,000 rows: ${scrolled.toFixed(0)}`,
+      `${STAGE_COUNT} stages, ${edges} ways, moved: ${moved.toFixed(0)} frames/s; 10,000 rows: ${scrolled.toFixed(0)}`,
     );
     expect(Math.min(moved, scrolled)).toBeGreaterThan(50);
 

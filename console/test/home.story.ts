@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Sojourn, startReceiver, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 let server: Sojourn;
@@ -14,11 +14,11 @@ const week = 168 * hour;
  * The time since the start of the week, at a UTC offset in hours. 5 January 1970, 96 hours after the epoch, was a
  * Monday.
  */
-const elapsed = (offset: number) => (Date.now() + (offset - 96) * hour) % week;
+const timeSinceWeekStart = (offset: number) => (Date.now() + (offset - 96) * hour) % week;
 /** A zone far from the server's, without daylight saving time, in which no week starts during the test. */
 const [timeZone, offset] =
-  (elapsed(14) + hour) % week > 2 * hour ? ["Pacific/Kiritimati", 14] : ["Pacific/Pago_Pago", -11];
-const monday = Math.round((Date.now() - elapsed(offset)) / hour) * hour;
+  (timeSinceWeekStart(14) + hour) % week > 2 * hour ? ["Pacific/Kiritimati", 14] : ["Pacific/Pago_Pago", -11];
+const monday = Math.round((Date.now() - timeSinceWeekStart(offset)) / hour) * hour;
 
 const journeys = [
   `
@@ -57,26 +57,26 @@ function send(type: string, names: readonly string[], time?: number) {
   return server.api.signals.sendBatch({ signals });
 }
 
-const named = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}${n}`);
+const numberedNames = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}${n}`);
 
 beforeAll(async () => {
   server = await startSojourn("--shards", "2");
   for (const text of journeys) await server.api.journeys.publish({ text, actor: "Kim" });
   await server.api.paths.publishDefinition({ text: definition, actor: "Kim" });
   for (const type of ["sale.opened", "web.seen"]) {
-    await send(type, named("early", 4), monday - week);
-    await send(type, named("late", 3), monday - 1);
-    await send(type, named("new", 5), monday);
+    await send(type, numberedNames("early", 4), monday - week);
+    await send(type, numberedNames("late", 3), monday - 1);
+    await send(type, numberedNames("new", 5), monday);
   }
   await send("sale.won", ["early0", "new0"]);
   await send("sale.lost", ["late0"]);
   await send("web.bought", ["new0", "new1"]);
-  await send("trial.started", named("trial", 3));
+  await send("trial.started", numberedNames("trial", 3));
 }, 120_000);
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(() => server.stop());
 
-async function picture({ page }: User, name: string) {
+async function saveScreenshot({ page }: User, name: string) {
   if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
 }
 
@@ -90,7 +90,7 @@ test("every number of the week opens exactly the records that it counts", async 
   await user.link(/exited visits this week/).waitFor();
   await user.link(/ overdue$/).waitFor();
   expect(await user.barriers()).toEqual([]);
-  await picture(user, "home");
+  await saveScreenshot(user, "home");
 
   const links = page.locator('main a[href*="/executions#"], main a[href*="/records#"]');
   const names = await links.evaluateAll((all) => all.map((link) => link.getAttribute("aria-label") ?? ""));
@@ -113,15 +113,15 @@ test("every number of the week opens exactly the records that it counts", async 
     listed.set(name, (await customers.allInnerTexts()).toSorted());
     await page.goBack();
   }
-  expect(listed.get("8 entered this week")).toEqual([...named("new", 5), ...named("trial", 3)]);
-  expect(listed.get("4 entered sale by this time last week")).toEqual(named("early", 4));
+  expect(listed.get("8 entered this week")).toEqual([...numberedNames("new", 5), ...numberedNames("trial", 3)]);
+  expect(listed.get("4 entered sale by this time last week")).toEqual(numberedNames("early", 4));
   expect(listed.get("3 exited this week")).toEqual(["early0", "late0", "new0"]);
   expect(listed.get("2 converted this week")).toEqual(["early0", "new0"]);
-  expect(listed.get("3 deadlines this week")).toEqual(named("trial", 3));
+  expect(listed.get("3 deadlines this week")).toEqual(numberedNames("trial", 3));
   expect(listed.get("9 deadlines next week")).toHaveLength(9);
-  expect(listed.get("5 entered visits this week")).toEqual(named("new", 5));
+  expect(listed.get("5 entered visits this week")).toEqual(numberedNames("new", 5));
   // Four paths ran out of time on Monday, and two ended in a purchase.
-  expect(listed.get("6 exited visits this week")).toEqual([...named("early", 4), "new0", "new1"]);
+  expect(listed.get("6 exited visits this week")).toEqual([...numberedNames("early", 4), "new0", "new1"]);
   expect(user.errors).toEqual([]);
 });
 
@@ -175,7 +175,7 @@ test("an alert is set up, appears on Home, opens its customers and resolves", as
   const dialog = page.getByRole("dialog");
   const save = async (verb: string, name: string) => {
     expect(await user.barriers()).toEqual([]);
-    await picture(user, name);
+    await saveScreenshot(user, name);
     await user.click(dialog.getByRole("button", { name: verb }));
     await dialog.waitFor({ state: "detached" });
   };
@@ -196,21 +196,21 @@ test("an alert is set up, appears on Home, opens its customers and resolves", as
   await dialog.getByLabel("Stalled customers in one stage").fill("3");
   await save("Save rule", "alert-rule");
   await user.sees("3 customers in a stage for longer than expected");
-  await picture(user, "alert-settings");
+  await saveScreenshot(user, "alert-settings");
 
   const title = "Customers are stalled in stage waiting of trial";
   await user.click(user.link("Home"));
   const alert = user.link("Trial: customers are stalled in Waiting");
   await alert.waitFor();
-  await picture(user, "home-alert");
+  await saveScreenshot(user, "home-alert");
   await user.click(alert);
   await user.sees(/^3 records$/);
   await user.click(user.link(/^Alerts ?, 1 firing$/));
   await user.sees("ops@example.org Sent");
   expect(await user.barriers()).toEqual([]);
-  await picture(user, "alerts");
+  await saveScreenshot(user, "alerts");
 
-  await send("trial.paid", named("trial", 3));
+  await send("trial.paid", numberedNames("trial", 3));
   await user.sees("At the peak, 3 customers were past");
   await user.sees("No alerts are firing");
   await user.open("/w/default/inbox");
@@ -235,7 +235,7 @@ operations:
   await user.click(user.button("Add recipient…"));
   await dialog.getByLabel("Send to").selectOption("chat");
   await dialog.getByLabel("channel").fill("#ops");
-  await picture(user, "alert-operation");
+  await saveScreenshot(user, "alert-operation");
   await user.click(dialog.getByRole("button", { name: "Add recipient" }));
   await user.sees("Endpoint chat (post, #ops)");
   await user.click(user.button("Send a test"));

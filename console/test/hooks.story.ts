@@ -9,15 +9,15 @@ import { build } from "vite";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { Workspaces } from "../src/api/generated/sojourn/v1/workspaces_pb";
 import { sharedBrowser } from "./browser";
-import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId } from "./world";
 
 const browser = await sharedBrowser();
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 test("a document is previewed, saved, and replays the event that it could not map", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/document-${run}/hooks`);
+  await user.open(`/w/document-${runId}/hooks`);
   await user.pick("More actions", "New from document…");
   await user.type("shop");
   const editor = user.page.getByRole("textbox", { name: "Document" });
@@ -67,7 +67,7 @@ test("a document is previewed, saved, and replays the event that it could not ma
 test("a sign-up form's HTML takes a visitor to the thank-you page", async () => {
   const thanks = `${inject("server")}/health`;
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/form-${run}/hooks`);
+  await user.open(`/w/form-${runId}/hooks`);
   await user.click(user.button("New sign-up form…"));
   await user.type("signup");
   await user.page.getByLabel("Thank-you page").fill(thanks);
@@ -108,7 +108,7 @@ async function startWebsite(): Promise<string> {
 }
 
 test("Analytics.js on an allowed origin sends events with a browser key", async () => {
-  const workspace = `segment-${run}`;
+  const workspace = `segment-${runId}`;
   const origin = await startWebsite();
   const workspaces = createClient(Workspaces, createGrpcWebTransport({ baseUrl: inject("server") }));
   await workspaces.create({ workspace, settings: { allowedOrigins: { origins: [origin] } } });

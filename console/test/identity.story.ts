@@ -3,8 +3,8 @@ import { randomUUID } from "node:crypto";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -12,7 +12,7 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 function send(workspace: string, type: string, customer: Record<string, string>, attributes = {}) {
   const identifiers = Object.entries(customer).map(([name, value]) => ({ name, value }));
@@ -35,7 +35,7 @@ async function keyOf(workspace: string, name: string, value: string) {
 }
 
 test("an administrator turns linking on, and later adds an identifier", async () => {
-  const workspace = `identity-on-${run}`;
+  const workspace = `identity-on-${runId}`;
   const user = await visit(workspace, "settings/identity");
   await user.click(user.button("Link identifiers…"));
   await user.page.getByLabel("Identifiers, strongest first").fill("crm_id, email, visitor");
@@ -57,7 +57,7 @@ test("an administrator turns linking on, and later adds an identifier", async ()
 });
 
 test("a support person resolves a conflict by merging, and unlinks a reassigned number", async () => {
-  const workspace = `identity-merge-${run}`;
+  const workspace = `identity-merge-${runId}`;
   await api.linking.putSettings({ workspace, settings: { names: ["crm_id", "email", "phone"] }, actor: "test" });
   const stages = "[{ stage: new, transitions: [{ to: done, on: shop.paid }] }, { stage: done, end: converted }]";
   await publish(

@@ -2,23 +2,23 @@
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
-import { plain } from "../src/document";
+import { parsePlainValue } from "../src/document";
 import { blankCanvas, choose, enter, field } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves } from "./user";
-import { run, send } from "./world";
+import { releaseAllUsers } from "./user";
+import { runId, send } from "./world";
 
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 /** Saves a screenshot if PICTURES names a directory. */
-async function picture(page: Page, name: string) {
+async function saveScreenshot(page: Page, name: string) {
   if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
 
 test("a customer who stops logging in leaves the stage, and their timeline says why", async () => {
-  const workspace = `idle-${run}`;
+  const workspace = `idle-${runId}`;
   const { user, page, panel, card, block, publish } = await blankCanvas(workspace);
   await enter(panel, "Signal", "web.signup");
   await block("No activity for…").click();
@@ -26,7 +26,7 @@ test("a customer who stops logging in leaves the stage, and their timeline says 
   await enter(panel, "Inactive for", "14");
   await choose(panel, "Next stage", "New end stage: lost");
   await card("new_stage").getByText("No app.login for 14 days").click();
-  await picture(page, "idle-form");
+  await saveScreenshot(page, "idle-form");
   expect(await user.barriers()).toEqual([]);
   await enter(panel, "Inactive for", "5");
   await choose(panel, "Inactive for: unit", "seconds");
@@ -39,12 +39,12 @@ test("a customer who stops logging in leaves the stage, and their timeline says 
   await user.sees(/inactivity timer restarted/i);
   await user.sees("New stage → Lost; journey ended");
   await user.sees("No app.login for 5 seconds");
-  await picture(page, "idle-timeline");
+  await saveScreenshot(page, "idle-timeline");
   expect(user.errors).toEqual([]);
 });
 
 test("delays and dates use the customer's time zone and chosen weekdays", { tags: ["slow"] }, async () => {
-  const workspace = `local-${run}`;
+  const workspace = `local-${runId}`;
   const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
   const inCustomersZone = () => field(panel, "Use the customer’s time zone").check();
   await enter(panel, "Signal", "web.signup");
@@ -54,14 +54,14 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await inCustomersZone();
   await choose(panel, "Next stage", "New end stage: converted");
   await card("new_stage").getByText("On Mon or Thu at 09:00 local time").click();
-  await picture(page, "weekday-form");
+  await saveScreenshot(page, "weekday-form");
 
   await select("new_stage");
   await block("Time delay").click();
   await choose(panel, "Wait: type", "Calendar period");
   await enter(panel, "Period", "3");
   await field(panel, "Fri").check();
-  await picture(page, "calendar-form");
+  await saveScreenshot(page, "calendar-form");
   await choose(panel, "Next stage", "New end stage: lost");
 
   await select("new_stage");
@@ -69,7 +69,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
   await enter(panel, "Date and time", "2040-12-24T09:00");
   await field(panel, "Tue").check();
   await inCustomersZone();
-  await picture(page, "date-form");
+  await saveScreenshot(page, "date-form");
   expect(await user.barriers()).toEqual([]);
   await choose(panel, "Next stage", "Lost");
 
@@ -80,7 +80,9 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
     { at: "2040-12-24T09:00", weekdays: ["tue"], zone },
   ];
   await expect
-    .poll(async () => plain((await api.journeys.getDraft({ workspace, journey: "new_journey" })).draft?.text ?? ""))
+    .poll(async () =>
+      parsePlainValue((await api.journeys.getDraft({ workspace, journey: "new_journey" })).draft?.text ?? ""),
+    )
     .toMatchObject({ stages: [{ transitions }, {}, {}] });
   await publish();
   expect(user.errors).toEqual([]);

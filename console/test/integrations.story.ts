@@ -3,10 +3,10 @@ import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { blankCanvas, button, choose, enter, field } from "./canvas";
 import { apiOf, startReceiver } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId } from "./world";
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const api = apiOf(inject("server"));
 
@@ -18,7 +18,7 @@ async function openIntegrations(workspace: string) {
 }
 
 test("an application is connected from a preset, and the builder offers its signals and operations", async () => {
-  const workspace = `connect-${run}`;
+  const workspace = `connect-${runId}`;
   const receiver = await startReceiver();
   const { user, page, dialog } = await openIntegrations(workspace);
   await user.click(user.button(/^Connect Twilio SMS/));
@@ -82,7 +82,7 @@ test("an application is connected from a preset, and the builder offers its sign
 });
 
 test("a custom preset is uploaded and removed", async () => {
-  const workspace = `custom-${run}`;
+  const workspace = `custom-${runId}`;
   const receiver = await startReceiver();
   const { user, dialog } = await openIntegrations(workspace);
   const files = {

@@ -2,19 +2,19 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
-const space = `journeys-${run}`;
+const testWorkspace = `journeys-${runId}`;
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 test("a journey that nobody is in is deleted with two clicks, and can be made live again", async () => {
   const text = "journey: mistake\nentry: [{ on: a.start }]\nstages: [{ stage: one, end: done }]\n";
-  await publish(apiOf(inject("server")), text, "Ada", space);
+  await publish(apiOf(inject("server")), text, "Ada", testWorkspace);
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/${space}/journeys/mistake`);
+  await user.open(`/w/${testWorkspace}/journeys/mistake`);
   user.begin();
   await user.click(user.button("Delete…"));
   expect(await user.barriers()).toEqual([]);
@@ -46,7 +46,7 @@ stages:
 `;
 
 test("every page shows the same conversion rate, with its base, and titles instead of IDs", async () => {
-  const own = `rate-${run}`;
+  const own = `rate-${runId}`;
   const api = apiOf(inject("server"));
   await publish(api, cart, "Ada", own);
   // Six entries by five customers. One converts in a stage, one by an exit rule, and one is lost and comes back.

@@ -2,13 +2,13 @@
 import { gzipSync } from "node:zlib";
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { fitsPhone, picture } from "./screens";
+import { fitsPhone, saveScreenshot } from "./screens";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId } from "./world";
 
 const browser = await sharedBrowser();
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 async function upload(workspace: string, name: string, buffer: Buffer) {
   const user = await User.with(browser, inject("console"));
@@ -25,7 +25,7 @@ test("a log is previewed, corrected, imported once and opened in Path Finder", a
     `u${n};open;${n % 4 === 0 ? "Pro+" : "Pro"};02/03/2026 09:00`,
   ]);
   const file = gzipSync(["User;Status;Plan;Time", ...rows.flat(), "NULL;open;Pro;02/03/2026 09:00"].join("\n"));
-  const user = await upload(`upload-${run}`, "Plans 2026.csv.gz", file);
+  const user = await upload(`upload-${runId}`, "Plans 2026.csv.gz", file);
   await user.sees("801 rows left out");
   expect(await field(user, "Customer").inputValue()).toBe("User");
   await field(user, "Date order").selectOption("Day first");
@@ -53,17 +53,17 @@ test("a log is previewed, corrected, imported once and opened in Path Finder", a
 
 test("a table with a date column per stage is recognised, and an unreadable file is explained", async () => {
   const deals = "Record ID,Score,Date entered New,Date entered Won\n1,1.10,2026-03-01,2026-03-20\n2,2.5,2026-03-02,\n";
-  const user = await upload(`upload-deals-${run}`, "deals.csv", Buffer.from(deals));
+  const user = await upload(`upload-deals-${runId}`, "deals.csv", Buffer.from(deals));
   await user.sees("3 events · 2 customers · 2 activities");
   await user.page.getByRole("checkbox", { name: /Date entered Won/ }).uncheck();
   await user.sees("2 events · 2 customers · 1 activity");
   await user.page.getByRole("group", { name: "Read as numbers" }).getByRole("checkbox", { name: /Score/ }).uncheck();
-  await picture(user, "log-import");
+  await saveScreenshot(user, "log-import");
   await fitsPhone(user, "log-import");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Import 2 events"));
   await user.sees("2 events imported.");
-  const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace: `upload-deals-${run}` });
+  const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace: `upload-deals-${runId}` });
   expect(types[0]?.data.find(({ path }) => path === "Score")?.kind).toBe("text");
   await user.click(user.button("Back"));
 
@@ -74,7 +74,7 @@ test("a table with a date column per stage is recognised, and an unreadable file
 });
 
 test("an unclear consent column is asked about, and its opt-outs are recorded", async () => {
-  const workspace = `upload-consent-${run}`;
+  const workspace = `upload-consent-${runId}`;
   const rows = [
     "Email,Activity,Time,Consent,Phone,SMS opt-out",
     "ann@example.com,Order,2026-03-01,yes,+15005550006,yes",

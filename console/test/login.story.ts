@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { sharedBrowser } from "./browser";
 import { oneTimeCode } from "./one-time-code";
-import { binary, home, type Sojourn, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { binary, consoleDirectory, type Sojourn, startServing } from "./server";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 const folder = mkdtempSync(join(tmpdir(), "sojourn-login-"));
@@ -40,7 +40,7 @@ const field = (user: User, label: string) => user.page.getByLabel(label, { exact
 const inDialog = (user: User, name: string) => user.page.getByRole("dialog").getByRole("button", { name, exact: true });
 
 /** Checks accessibility, and saves a screenshot if PICTURES names a folder. */
-async function review(user: User, name: string) {
+async function checkPage(user: User, name: string) {
   if (process.env.PICTURES) await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
   expect(await user.barriers()).toEqual([]);
   await user.page.emulateMedia({ colorScheme: "light" });
@@ -85,10 +85,10 @@ beforeAll(async () => {
   await kim.open("/login/cli");
   await kim.button("Show code").click();
   cli("login --browser", await kim.page.getByText(/^sji_/).innerText());
-  await review(kim, "terminal");
+  await checkPage(kim, "terminal");
   await kim.handOver();
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(async () => {
   await sojourn.stop();
   rmSync(folder, { recursive: true });
@@ -98,28 +98,28 @@ test("an administrator invites a colleague, who accepts, logs out and logs in ag
   const kim = await visit("/w/default/settings/people");
   await logIn(kim, "kim@example.com", "not the password");
   await kim.sees("The email address or password is incorrect.");
-  await review(kim, "login");
+  await checkPage(kim, "login");
   await logIn(kim, "kim@example.com");
   await kim.button("Invite…").click();
   await field(kim, "Email").fill("ada@example.com");
-  await review(kim, "invite");
+  await checkPage(kim, "invite");
   await inDialog(kim, "Invite").click();
   const link = await kim.page.getByText(/\/login\/invitation#/).innerText();
-  await review(kim, "link");
+  await checkPage(kim, "link");
   await inDialog(kim, "Done").click();
 
   const ada = await visit(link.slice(link.indexOf("/login")));
   await ada.sees("You are invited to default (Standard).");
   await field(ada, "Name").fill("Ada");
-  await review(ada, "invitation");
+  await checkPage(ada, "invitation");
   await choosePassword(ada);
   expect(await ada.page.evaluate(() => document.cookie)).toBe("");
   await ada.button("Account: Ada").click();
-  await review(ada, "menu");
+  await checkPage(ada, "menu");
   await ada.link("Password and sessions").click();
   await ada.sees("This session");
   expect(await ada.link("People").count()).toBe(0);
-  await review(ada, "security");
+  await checkPage(ada, "security");
   await field(ada, "Current password").fill(password);
   await field(ada, "New password").fill("pickle orbit lantern moss");
   await field(ada, "Confirm new password").fill("pickle orbit lantern moss");
@@ -134,7 +134,7 @@ test("an administrator invites a colleague, who accepts, logs out and logs in ag
 
   const row = kim.page.getByRole("row", { name: /ada@example.com/ });
   await row.getByRole("button", { name: "Reset password…" }).waitFor();
-  await review(kim, "people");
+  await checkPage(kim, "people");
   await row.getByRole("button", { name: "Edit…" }).click();
   await field(kim, "Profile").selectOption("Developer");
   await inDialog(kim, "Save profile").click();
@@ -147,7 +147,7 @@ test("an administrator invites a colleague, who accepts, logs out and logs in ag
   await ada.open(reset.slice(reset.indexOf("/login")));
   await ada.sees("Choose a new password");
   await row.getByRole("button", { name: "Remove…" }).click();
-  await review(kim, "remove");
+  await checkPage(kim, "remove");
   await inDialog(kim, "Remove").click();
   await row.waitFor({ state: "detached" });
   await ada.page.reload();
@@ -168,7 +168,7 @@ test("tasks and dates are the user's own, and an ended session returns to the sa
   await field(kim, "Number format").selectOption("1.234,5");
   await kim.button("Save profile").click();
   await kim.sees("Numbers look like 1.234.567,8.");
-  await review(kim, "profile");
+  await checkPage(kim, "profile");
 
   await kim.open("/w/default/tasks");
   await kim.button(/Assign to me/).click();
@@ -187,7 +187,10 @@ test("tasks and dates are the user's own, and an ended session returns to the sa
 });
 
 test("an administrator connects a provider, and a colleague logs in through it", async ({ onTestFinished }) => {
-  const provider = spawn(process.execPath, [join(home, "test/provider.mjs"), `${sojourn.page}/login/callback/corp`]);
+  const provider = spawn(process.execPath, [
+    join(consoleDirectory, "test/provider.mjs"),
+    `${sojourn.page}/login/callback/corp`,
+  ]);
   onTestFinished(() => void provider.kill());
   const issuer = String(await once(provider.stdout, "data")).trim();
   const become = (groups: string[]) =>
@@ -210,16 +213,16 @@ test("an administrator connects a provider, and a colleague logs in through it",
     Value: "marketing",
   };
   for (const [label, value] of Object.entries(values)) await field(kim, label).fill(value);
-  await review(kim, "provider");
+  await checkPage(kim, "provider");
   await inDialog(kim, "Save provider").click();
   await kim.page.getByRole("row", { name: /Corp ID/ }).waitFor();
-  await review(kim, "providers");
+  await checkPage(kim, "providers");
 
   await become(["marketing"]);
   await kim.button("Test login").click();
   await kim.sees("A real login would create an account for lee@example.com, with Standard in default.");
   await kim.page.getByRole("row", { name: /^groups \["marketing"\] User info/ }).waitFor();
-  await review(kim, "test-login");
+  await checkPage(kim, "test-login");
   await kim.link("Back to login providers").click();
   await kim.button("Test login").waitFor();
   expect(cli("user list")).not.toContain("lee@example.com");
@@ -228,7 +231,7 @@ test("an administrator connects a provider, and a colleague logs in through it",
   const lee = await visit("/login");
   await lee.button("Continue with Corp ID").click();
   await lee.sees("has no access to Sojourn");
-  await review(lee, "refused");
+  await checkPage(lee, "refused");
   await become(["marketing"]);
   await lee.open("/w/default/customers#_search=sam");
   await lee.button("Continue with Corp ID").click();
@@ -239,7 +242,7 @@ test("an administrator connects a provider, and a colleague logs in through it",
   await kim.open("/w/default/settings/people");
   await kim.button("More actions for lee@example.com").click();
   await kim.page.getByRole("menuitem", { name: "Disable…" }).click();
-  await review(kim, "disable");
+  await checkPage(kim, "disable");
   await inDialog(kim, "Disable").click();
   await kim.page.getByRole("row", { name: /lee@example.com.*disabled/ }).waitFor();
   await lee.open("/login");
@@ -266,16 +269,16 @@ test("once one-time codes are required, a login sets them up and returns to its 
   const kim = await visit("/w/default/settings/people");
   await logIn(kim, "kim@example.com");
   const key = await kim.page.getByText(/^[A-Z2-7]{32}$/).innerText();
-  await review(kim, "codes-setup");
+  await checkPage(kim, "codes-setup");
   await field(kim, "One-time code").fill(oneTimeCode(key));
   await kim.button("Verify").click();
   const recovery = await kim.page.getByRole("listitem").first().innerText();
-  await review(kim, "codes-recovery");
+  await checkPage(kim, "codes-recovery");
   await kim.button("Continue").click();
   await kim.sees("One-time codes are required with a password.");
   await kim.button("Edit policy…").click();
   await field(kim, "Session length").selectOption(String(8 * 3600));
-  await review(kim, "policy");
+  await checkPage(kim, "policy");
   await inDialog(kim, "Save policy").click();
   await kim.sees("A session lasts 8");
 
@@ -284,10 +287,10 @@ test("once one-time codes are required, a login sets them up and returns to its 
   await field(again, "One-time code").fill(oneTimeCode(key, 9));
   await again.button("Verify").click();
   await again.sees("The code is incorrect or has already been used.");
-  await review(again, "codes-login");
+  await checkPage(again, "codes-login");
   await field(again, "One-time code").fill(recovery);
   await again.button("Verify").click();
   await again.sees("You have 9 recovery codes left.");
-  await review(again, "codes-settings");
+  await checkPage(again, "codes-settings");
   expect([...kim.errors, ...again.errors]).toEqual([]);
 });

@@ -8,10 +8,10 @@ import { basename, join, resolve } from "node:path";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { launch } from "./browser";
-import { binary, home, type Sojourn, startDemo, startSojourn } from "./server";
+import { binary, consoleDirectory, type Sojourn, startDemo, startSojourn } from "./server";
 import { User } from "./user";
 
-const docs = join(home, "..", "docs");
+const docs = join(consoleDirectory, "..", "docs");
 const maxBytes = 85_000;
 const margin = 12;
 
@@ -133,7 +133,11 @@ async function boundsOf(parts: Locator[]) {
   return { x, y, width: right - x, height: bottom - y };
 }
 
-async function take(server: Sojourn, file: string, { address, width = 1200, height = 1000, prepare, parts }: Picture) {
+async function takePicture(
+  server: Sojourn,
+  file: string,
+  { address, width = 1200, height = 1000, prepare, parts }: Picture,
+) {
   const user = await User.with(browser, server.page, { width, height });
   const { page } = user;
   await user.open(`/w/default/${address}`);
@@ -149,7 +153,8 @@ async function take(server: Sojourn, file: string, { address, width = 1200, heig
 }
 
 /** Matches a fenced block, with the name of the file that it is saved as, or an image. */
-const steps = /(?:as\s+`(?<file>[^`]+)`:\s+)?```(?<language>\w+)\n(?<text>.*?)```|!\[[^\]]*\]\((?<image>[^)]+)\)/gs;
+const guideStepPattern =
+  /(?:as\s+`(?<file>[^`]+)`:\s+)?```(?<language>\w+)\n(?<text>.*?)```|!\[[^\]]*\]\((?<image>[^)]+)\)/gs;
 
 test.for(["abandoned-carts", "win-back", "onboarding", "drop-off"])("%s", async (guide) => {
   const server = await startSojourn("--shards", "2");
@@ -163,12 +168,12 @@ test.for(["abandoned-carts", "win-back", "onboarding", "drop-off"])("%s", async 
   copyFileSync(join(guides, "checkout.csv"), join(cwd, "checkout.csv"));
   const env = { ...process.env, PATH: `${cwd}:${process.env.PATH}`, SOJOURN_SERVER: server.url, XDG_CONFIG_HOME: cwd };
 
-  for (const { groups = {} } of readFileSync(join(guides, `${guide}.md`), "utf8").matchAll(steps)) {
+  for (const { groups = {} } of readFileSync(join(guides, `${guide}.md`), "utf8").matchAll(guideStepPattern)) {
     const { file, language, text = "", image } = groups;
     if (image) {
       const picture = guidePictures[basename(image)];
       if (!picture) throw new Error(`add ${basename(image)} to guidePictures`);
-      await take(server, join(guides, image), picture);
+      await takePicture(server, join(guides, image), picture);
     } else if (file) writeFileSync(join(cwd, file), text);
     else if (language === "sh" && text !== "sojourn dev\n")
       execFileSync("bash", ["-ec", text], { cwd, env, stdio: "pipe" });
@@ -179,7 +184,8 @@ test("console", async () => {
   const demo = await startDemo(600);
   onTestFinished(() => demo.stop());
   mkdirSync(join(docs, "images"), { recursive: true });
-  for (const [name, picture] of Object.entries(consolePictures)) await take(demo, join(docs, "images", name), picture);
+  for (const [name, picture] of Object.entries(consolePictures))
+    await takePicture(demo, join(docs, "images", name), picture);
 });
 
 test("readme", async () => {

@@ -2,22 +2,22 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const first = `journey: trial
+const firstVersion = `journey: trial
 entry: [{ on: trial.started }]
 stages:
   - { stage: waiting, transitions: [{ to: lost, after: 14d }] }
   - { stage: lost, end: lost }
 `;
 
-const second = `journey: trial
+const secondVersion = `journey: trial
 entry: [{ on: trial.started }]
 stages:
   - stage: trying
@@ -27,8 +27,8 @@ stages:
 `;
 
 async function withCustomers(name: string) {
-  const workspace = `${name}-${run}`;
-  await publish(api, first, "Ada", workspace);
+  const workspace = `${name}-${runId}`;
+  await publish(api, firstVersion, "Ada", workspace);
   const steps = ["a", "b", "c"].map((who) => ({ who: `${who}@example.com`, type: "trial.started" }));
   await send(api, steps, workspace);
   const active = async () => {
@@ -40,7 +40,7 @@ async function withCustomers(name: string) {
 
 test("publishing offers the migration, with its stage map and plan", async () => {
   const { workspace, active, user } = await withCustomers("publishing");
-  const text = second.replace("after: 30d }", "after: 30d }, { to: called, all: [trial.used, trial.paid] }");
+  const text = secondVersion.replace("after: 30d }", "after: 30d }, { to: called, all: [trial.used, trial.paid] }");
   await api.journeys.putDraft({ workspace, journey: "trial", text, baseVersion: 1, actor: "Ada" });
   await user.open(`/w/${workspace}/journeys/trial/edit`);
   await user.click(user.button("Publish…"));
@@ -61,7 +61,7 @@ test("publishing offers the migration, with its stage map and plan", async () =>
 
 test("the list of versions migrates customers and rolls back", async () => {
   const { workspace, active, user } = await withCustomers("versions");
-  await publish(api, second, "Bo", workspace);
+  await publish(api, secondVersion, "Bo", workspace);
   const address = `/w/${workspace}/journeys/trial`;
   await user.open(address);
   await user.page.locator(".react-flow__node").first().waitFor();

@@ -44,7 +44,7 @@ export function jwt(claims: Json, header: Json = {}, key?: KeyObject | string): 
 }
 
 /** How the next login's responses differ from the usual ones. An undefined value removes a field. */
-export interface Shape {
+export interface ResponseOverrides {
   discovery?: Json;
   keySet?: Json;
   tokenResponse?: Json;
@@ -58,7 +58,7 @@ export interface Shape {
 }
 
 export class MockProvider {
-  shape: Shape = {};
+  shape: ResponseOverrides = {};
   /** The claims that depend on the login: `sub`, `email` and `nonce`. */
   login: Json = {};
 

@@ -2,8 +2,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf, type Sojourn, startReceiver, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { fail, run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { seedFailedActions, runId } from "./world";
 
 const browser = await sharedBrowser();
 let cluster: Sojourn;
@@ -11,12 +11,12 @@ let cluster: Sojourn;
 beforeAll(async () => {
   cluster = await startSojourn("--nodes", "4", "--shards", "8");
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(async () => {
   await cluster.stop();
 });
 
-async function atHome(url = cluster.page, home = "/") {
+async function openHome(url = cluster.page, home = "/") {
   const user = await User.with(browser, url);
   await user.open(home);
   await user.page.getByRole("heading", { name: /Status|Needs attention/ }).waitFor();
@@ -25,8 +25,8 @@ async function atHome(url = cluster.page, home = "/") {
 }
 
 describe("a cluster operator", () => {
-  test("sees without a click that all is well, and compares all replicas with two", async () => {
-    const user = await atHome();
+  test("sees the cluster's health without a click, and compares all replicas with two clicks", async () => {
+    const user = await openHome();
     await user.sees("No issues");
     await user.sees(/4 nodes are responding/);
     expect(user.clicks).toBe(0);
@@ -39,7 +39,7 @@ describe("a cluster operator", () => {
   });
 
   test("drains a node after a dry run, with three clicks", async () => {
-    const user = await atHome();
+    const user = await openHome();
     await user.click(user.link("Cluster"));
     const row = user.page.getByRole("row").filter({ hasText: "Drain…" }).last();
     await user.click(row.getByRole("button", { name: "Drain…" }));
@@ -55,7 +55,7 @@ describe("a cluster operator", () => {
   });
 
   test("sees at once that a node is gone, and which one", async () => {
-    const user = await atHome();
+    const user = await openHome();
     const [, , third] = cluster.nodes;
     if (third === undefined) throw new Error("there is no third node");
     process.kill(third, "SIGKILL");
@@ -68,10 +68,10 @@ describe("a cluster operator", () => {
   });
 
   test("settles the failed actions of an endpoint with three clicks", async () => {
-    const own = `settle-${run}`;
+    const own = `settle-${runId}`;
     const receiver = await startReceiver();
-    await fail(apiOf(inject("server")), receiver, ["finn", "gro"], own);
-    const user = await atHome(inject("console"), `/w/${own}/`);
+    await seedFailedActions(apiOf(inject("server")), receiver, ["finn", "gro"], own);
+    const user = await openHome(inject("console"), `/w/${own}/`);
     await user.click(user.link(/failed actions? on endpoint scoring/));
     await user.click(user.button(/^Retry (all \d+|it)…/));
     expect(await user.barriers()).toEqual([]);

@@ -2,15 +2,15 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { blankCanvas, button, choose, enter, field } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves } from "./user";
-import { run } from "./world";
+import { releaseAllUsers } from "./user";
+import { runId } from "./world";
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const api = apiOf(inject("server"));
 
 test("the owner is set by mouse and gets the task, and Records filters by application", async () => {
-  const workspace = `owner-${run}`;
+  const workspace = `owner-${runId}`;
   const { user, page, panel, block, card, publish } = await blankCanvas(workspace);
   await enter(panel, "Name", "Deal");
   await enter(panel, "Signal", "deal.created");
@@ -38,7 +38,7 @@ test("the owner is set by mouse and gets the task, and Records filters by applic
 });
 
 test("one block adds any action on a CRM record", async () => {
-  const { user, panel, block } = await blankCanvas(`crm-${run}`);
+  const { user, panel, block } = await blankCanvas(`crm-${runId}`);
   await block("Update CRM record").click();
   await enter(panel, "Record type", "lead");
   await choose(panel, "Change", "Tag CRM record");

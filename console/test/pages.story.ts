@@ -3,47 +3,47 @@
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { built } from "./built";
+import { builtResponse } from "./built";
 import { startSojourn } from "./server";
 import { findSmallText } from "./small-text";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 import { send, publish, workspace } from "./world";
 
 const browser = await sharedBrowser();
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const here = `/w/${workspace}`;
+const basePath = `/w/${workspace}`;
 const pages = {
-  Home: `${here}/`,
-  Alerts: `${here}/alerts/settings`,
-  "Path Finder": `${here}/paths#at=web.signup`,
-  Analytics: `${here}/paths#view=figures&rows=day&columns=none&as=drawing`,
-  Journeys: `${here}/journeys`,
-  "Quick loan": `${here}/journeys/loan#at=applied`,
-  "From sign-up to first order": `${here}/journeys/welcome/edit#at=confirmed&try=1`,
-  "New journey": `${here}/draw`,
-  Records: `${here}/executions#journey=loan&visited=applied&colour=red`,
-  "Export history": `${here}/records/export`,
-  "Ada Lovelace": `${here}/customers#email=ada@example.com`,
-  Customers: `${here}/customers`,
-  "Email templates": `${here}/templates`,
-  welcome: `${here}/templates/welcome`,
-  Inbox: `${here}/inbox`,
-  "Suppression list": `${here}/suppressions`,
-  Tasks: `${here}/tasks`,
-  "Import customers": `${here}/customers/import`,
-  "Enrol from CSV": `${here}/customers/enrol`,
-  "Signal catalogue": `${here}/signals/types`,
-  "Live feed": `${here}/signals/live`,
-  "Unmatched signals": `${here}/signals`,
-  "Incoming webhooks": `${here}/hooks`,
+  Home: `${basePath}/`,
+  Alerts: `${basePath}/alerts/settings`,
+  "Path Finder": `${basePath}/paths#at=web.signup`,
+  Analytics: `${basePath}/paths#view=figures&rows=day&columns=none&as=drawing`,
+  Journeys: `${basePath}/journeys`,
+  "Quick loan": `${basePath}/journeys/loan#at=applied`,
+  "From sign-up to first order": `${basePath}/journeys/welcome/edit#at=confirmed&try=1`,
+  "New journey": `${basePath}/draw`,
+  Records: `${basePath}/executions#journey=loan&visited=applied&colour=red`,
+  "Export history": `${basePath}/records/export`,
+  "Ada Lovelace": `${basePath}/customers#email=ada@example.com`,
+  Customers: `${basePath}/customers`,
+  "Email templates": `${basePath}/templates`,
+  welcome: `${basePath}/templates/welcome`,
+  Inbox: `${basePath}/inbox`,
+  "Suppression list": `${basePath}/suppressions`,
+  Tasks: `${basePath}/tasks`,
+  "Import customers": `${basePath}/customers/import`,
+  "Enrol from CSV": `${basePath}/customers/enrol`,
+  "Signal catalogue": `${basePath}/signals/types`,
+  "Live feed": `${basePath}/signals/live`,
+  "Unmatched signals": `${basePath}/signals`,
+  "Incoming webhooks": `${basePath}/hooks`,
   Cluster: "/cluster#shard=1",
-  Settings: `${here}/settings/endpoints#at=scoring`,
-  "Page not found": `${here}/nothing`,
+  Settings: `${basePath}/settings/endpoints#at=scoring`,
+  "Page not found": `${basePath}/nothing`,
 };
 
-const withCanvas = ["Path Finder", "Quick loan", "From sign-up to first order"];
+const pagesWithCanvas = ["Path Finder", "Quick loan", "From sign-up to first order"];
 
 describe("every page", () => {
   test.each(Object.entries(pages))("%s", async (title, address) => {
@@ -53,7 +53,7 @@ describe("every page", () => {
     await user.page.getByRole("status", { name: "Loading" }).first().waitFor({ state: "detached" });
     await user.page.locator("[data-loading]").first().waitFor({ state: "detached" });
     // A canvas appears once it has been laid out.
-    if (withCanvas.includes(title)) await user.page.locator("[data-stage], [data-activity]").first().waitFor();
+    if (pagesWithCanvas.includes(title)) await user.page.locator("[data-stage], [data-activity]").first().waitFor();
     expect(await user.barriers()).toEqual([]);
     // 320 px wide, which is also a screen of 1280 at 400%.
     await user.page.setViewportSize({ width: 320, height: 640 });
@@ -69,7 +69,7 @@ describe("every page", () => {
 test("the navigation fits the window, and menus and pickers work with the keyboard", async () => {
   const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
   const { page } = user;
-  await user.open(`${here}/executions`);
+  await user.open(`${basePath}/executions`);
   await page.getByRole("list", { name: "People" }).getByRole("link", { name: "Records" }).waitFor();
   const overflows = (nav: Element) => [nav, ...nav.children].some((part) => part.scrollHeight > part.clientHeight);
   expect(await page.getByRole("navigation", { name: "Pages" }).evaluate(overflows)).toBe(false);
@@ -93,9 +93,9 @@ test("the navigation fits the window, and menus and pickers work with the keyboa
   expect(user.errors).toEqual([]);
 });
 
-test("the keyboard alone reaches everything, and the focus is always seen", async () => {
+test("everything is reachable by keyboard, and the focus is always visible", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}/customers#email=ada@example.com`);
+  await user.open(`${basePath}/customers#email=ada@example.com`);
   await user.button("Move…").waitFor();
   const names: string[] = [];
   // Each attribute has a button, and they come before those of the journey.
@@ -119,9 +119,9 @@ test("the keyboard alone reaches everything, and the focus is always seen", asyn
   expect(await user.page.evaluate(() => document.activeElement?.textContent)).toBe("Move…");
 });
 
-test("the address is the state: reload, back and a copied link show the same", async () => {
+test("reloading, going back and opening a copied link restore the view from the URL", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}/executions`);
+  await user.open(`${basePath}/executions`);
   await user.sees(/records$/);
   await user.pick("Add a filter", "Quick loan");
   await user.sees("journey: Quick loan");
@@ -136,27 +136,27 @@ test("the address is the state: reload, back and a copied link show the same", a
   await user.page.getByText(count ?? "", { exact: true }).waitFor();
 });
 
-test("a condition filters as in a journey, and one that cannot be read says why", async () => {
+test("a journey expression filters the list, and an invalid one shows its error", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}/executions#journey=loan`);
+  await user.open(`${basePath}/executions#journey=loan`);
   await user.pick("Add a filter", "Condition…");
   await user.type("vars.amount > 20000");
   await user.press("Enter");
   const rows = user.page.locator("tbody tr");
   await expect.poll(() => rows.count()).toBe(8);
   await user.sees("8 records");
-  await user.open(`${here}/executions#journey=loan&stage=nudged&where=vars.amount > 20000`);
+  await user.open(`${basePath}/executions#journey=loan&stage=nudged&where=vars.amount > 20000`);
   await user.sees(/^0 of \d+ records$/);
   await user.page.getByRole("listitem").filter({ hasText: "Remove filter" }).getByText("8 records").waitFor();
-  await user.open(`${here}/executions#where=vars.amount >`);
+  await user.open(`${basePath}/executions#where=vars.amount >`);
   await user.sees("filter.where");
   expect(user.errors).toEqual([]);
 });
 
-test("pages are small: Home, then what a drawing adds, then the builder", async () => {
+test("Home, the diagram and the builder stay within their download budgets", async () => {
   const get = async (path: string) =>
     process.env.BUILT
-      ? built(path).body
+      ? builtResponse(path).body
       : Buffer.from(await (await fetch(`${inject("console")}${path}`)).arrayBuffer());
   const html = (await get("/")).toString();
   const first = [...html.matchAll(/"\/(assets\/[^"]+\.(?:js|css))"/g)].map(([, path = ""]) => path);
@@ -185,33 +185,37 @@ test("pages are small: Home, then what a drawing adds, then the builder", async 
   expect(await load(page("builder"))).toBeLessThan(208_000);
 });
 
-test("thousands of executions: few rows in the document, and a lost server is named", { tags: ["slow"] }, async () => {
-  const sojourn = await startSojourn("--shards", "2");
-  await publish(
-    sojourn.api,
-    "journey: one\nentry: [{ on: a.b }]\nstages: [{ stage: in, transitions: [{ to: out, on: c.d }] }, { stage: out, end: done }]\n",
-    "Kim",
-  );
-  const who = Array.from({ length: 10_000 }, (_, at) => ({
-    who: `c${at}@example.com`,
-    type: "a.b",
-    ago: at / 1_000,
-  }));
-  await send(sojourn.api, who);
-  const user = await User.with(browser, sojourn.page);
-  await user.open(`${here}/executions`);
-  await user.sees(`${who.length.toLocaleString("en-GB")} records`);
-  const rows = () => user.page.locator("tbody tr").count();
-  expect(await rows()).toBeLessThan(150);
-  // Scrolling to the end must reach the last row.
-  const end = async () => {
-    await user.page.keyboard.press("End");
-    return user.page.getByText("c0@example.com", { exact: true }).isVisible();
-  };
-  await expect.poll(end, { timeout: 60_000, interval: 200 }).toBe(true);
-  expect(await rows()).toBeLessThan(150);
-  await sojourn.stop();
-  await user.sees(/The server is not responding \(last updated/);
-  // The rows that were already loaded stay visible.
-  await user.sees("c0@example.com");
-});
+test(
+  "a list of thousands of executions renders few rows, and a lost connection is reported",
+  { tags: ["slow"] },
+  async () => {
+    const sojourn = await startSojourn("--shards", "2");
+    await publish(
+      sojourn.api,
+      "journey: one\nentry: [{ on: a.b }]\nstages: [{ stage: in, transitions: [{ to: out, on: c.d }] }, { stage: out, end: done }]\n",
+      "Kim",
+    );
+    const who = Array.from({ length: 10_000 }, (_, at) => ({
+      who: `c${at}@example.com`,
+      type: "a.b",
+      ago: at / 1_000,
+    }));
+    await send(sojourn.api, who);
+    const user = await User.with(browser, sojourn.page);
+    await user.open(`${basePath}/executions`);
+    await user.sees(`${who.length.toLocaleString("en-GB")} records`);
+    const rows = () => user.page.locator("tbody tr").count();
+    expect(await rows()).toBeLessThan(150);
+    // Scrolling to the end must reach the last row.
+    const end = async () => {
+      await user.page.keyboard.press("End");
+      return user.page.getByText("c0@example.com", { exact: true }).isVisible();
+    };
+    await expect.poll(end, { timeout: 60_000, interval: 200 }).toBe(true);
+    expect(await rows()).toBeLessThan(150);
+    await sojourn.stop();
+    await user.sees(/The server is not responding \(last updated/);
+    // The rows that were already loaded stay visible.
+    await user.sees("c0@example.com");
+  },
+);

@@ -4,15 +4,15 @@ import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send, type Step } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send, type Step } from "./world";
 
 const browser = await sharedBrowser();
-const space = `paths-${run}`;
-const here = `/w/${space}/paths`;
+const testWorkspace = `paths-${runId}`;
+const basePath = `/w/${testWorkspace}/paths`;
 
 /** Each entry is a number of customers and their path, with the hours between its steps. */
-const ways: readonly (readonly [customers: number, way: string])[] = [
+const samplePaths: readonly (readonly [customers: number, way: string])[] = [
   [40, "seen 1 ordered 24 paid"],
   [30, "seen 2 ordered"],
   [15, "seen"],
@@ -35,9 +35,9 @@ stages:
 
 beforeAll(async () => {
   const api = apiOf(inject("server"));
-  await publish(api, journey, "Ada", space);
+  await publish(api, journey, "Ada", testWorkspace);
   const steps: Step[] = [];
-  for (const [number, [customers, way]] of ways.entries()) {
+  for (const [number, [customers, way]] of samplePaths.entries()) {
     const parts = way.split(" ");
     for (let customer = 0; customer < customers; customer += 1) {
       let ago = 20;
@@ -47,15 +47,15 @@ beforeAll(async () => {
       }
     }
   }
-  await send(api, steps, space);
+  await send(api, steps, testWorkspace);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const arrow = (user: User, text: string) => user.page.getByRole("treeitem", { name: text });
 
 test("one click shows the paths that customers take, and the map shows where time is lost", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/${space}/`);
+  await user.open(`/w/${testWorkspace}/`);
   user.begin();
   await user.click(user.link("Path Finder"));
   await user.sees(/^100 customers · 251 events/);
@@ -79,7 +79,7 @@ test("one click shows the paths that customers take, and the map shows where tim
 
 test("the keyboard walks through the map, and the sliders say what they leave out", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   await user.page.locator('[data-activity="shop.seen"]').waitFor();
   await user.page.getByRole("tree").focus();
   for (const key of ["Home", "ArrowRight", "Shift+ArrowDown"]) await user.press(key);
@@ -97,9 +97,9 @@ test("the keyboard walks through the map, and the sliders say what they leave ou
   expect(user.errors).toEqual([]);
 });
 
-test("whole paths say how many they cover, and a click shows one in the map", async () => {
+test("the list of paths shows their coverage, and a click highlights one on the map", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   user.begin();
   await user.click(user.page.getByRole("button", { name: "Paths", exact: true }));
   const rows = user.page.locator("tbody tr");
@@ -125,7 +125,7 @@ test("whole paths say how many they cover, and a click shows one in the map", as
 
 test("the flow shows where customers are after each step, and follows them from any activity", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#view=flow`);
+  await user.open(`${basePath}#view=flow`);
   await user.button("ordered 78 · 78%").waitFor();
   await user.sees("15 · 15%"); // ended after the first step
   expect(await user.barriers()).toEqual([]);
@@ -140,9 +140,9 @@ test("the flow shows where customers are after each step, and follows them from 
   expect(user.errors).toEqual([]);
 });
 
-test("a funnel counts who gets from step to step, in three ways", async () => {
+test("a funnel counts the customers who reach each step, in all three modes", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   await user.click(user.button("Funnel"));
   const steps = user.page.locator("ol:not([aria-label]) > li");
   await user.sees("These steps are suggested");
@@ -168,9 +168,9 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   expect(user.errors).toEqual([]);
 });
 
-test("where customers wait leads to the arrow, and a goal says who was lost", async () => {
+test("a wait links to its arrow on the map, and setting a goal shows who dropped off", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   user.begin();
   await user.click(user.button("Bottlenecks"));
   await user.pick("Goal", "Goal: paid");
@@ -196,7 +196,7 @@ test("every number opens the customers that it counted", async () => {
         .count(),
     ).toBe(Number.parseInt(customers, 10));
   };
-  await user.open(`${here}#at=shop.ordered&next=shop.paid`);
+  await user.open(`${basePath}#at=shop.ordered&next=shop.paid`);
   user.begin();
   await opens(user.link("53"), "53 customers");
   expect(user.clicks).toBe(1);
@@ -211,15 +211,15 @@ test("every number opens the customers that it counted", async () => {
   await user.click(user.link(/^way4-0@example.com$/));
   await user.page.getByRole("heading", { name: "way4-0@example.com" }).waitFor();
 
-  await user.open(`${here}#view=paths`);
+  await user.open(`${basePath}#view=paths`);
   await opens(user.page.locator("tbody tr").nth(1).getByRole("link", { name: "30" }), "30 customers");
-  await user.open(`${here}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid`);
+  await user.open(`${basePath}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid`);
   await opens(user.page.getByText("Still in time: 30").getByRole("link"), "30 customers");
-  await user.open(`${here}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid&within=7d`);
+  await user.open(`${basePath}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid&within=7d`);
   await opens(user.page.getByText("Dropped off: 30").getByRole("link"), "30 customers");
-  await user.open(`${here}#view=flow&as=table&from=shop.ordered`);
+  await user.open(`${basePath}#view=flow&as=table&from=shop.ordered`);
   await opens(user.page.getByRole("row", { name: "1 ordered path ends" }).getByRole("link"), "30 customers");
-  await user.open(`${here}#view=waits&goal=shop.paid`);
+  await user.open(`${basePath}#view=waits&goal=shop.paid`);
   await opens(
     user.page
       .getByRole("row", { name: /^seen 15/ })
@@ -232,7 +232,7 @@ test("every number opens the customers that it counted", async () => {
 
 test("two groups are compared, with three clicks from the map", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   user.begin();
   await user.click(user.page.locator('[data-activity="shop.paid"]'));
   await user.click(user.button("Compare").last());
@@ -252,9 +252,9 @@ test("two groups are compared, with three clicks from the map", async () => {
   expect(user.errors).toEqual([]);
 });
 
-test("customers who leave the ways of a journey are counted, and found", async () => {
+test("customers who deviate from a journey's transitions are counted and listed", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#view=conformance`);
+  await user.open(`${basePath}#view=conformance`);
   await user.sees(/followed the \d most frequent paths/);
   await user.pick("Data source", "Signals of Shop");
   await user.sees(/^47 of 100 customers \(47%\) followed the journey Shop/);
@@ -266,9 +266,9 @@ test("customers who leave the ways of a journey are counted, and found", async (
   expect(user.errors).toEqual([]);
 });
 
-test("chosen paths become the draft of a journey, with what it would do", async () => {
+test("selected paths become a draft journey, with a preview of its effect", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#view=paths`);
+  await user.open(`${basePath}#view=paths`);
   for (const path of ["Path 1", "Path 2"]) await user.page.getByLabel(path, { exact: true }).check();
   await user.click(user.button("Create a journey from 2 paths…"));
   await user.sees(/^The journey covers 2 paths taken by 70 customers \(70%\)/);
@@ -281,7 +281,7 @@ test("chosen paths become the draft of a journey, with what it would do", async 
   await user.page.getByRole("heading", { name: "Quick shop" }).waitFor();
   await user.sees("No problems");
   // Creating a journey with the same ID must not overwrite the draft.
-  await user.open(`${here}#view=paths`);
+  await user.open(`${basePath}#view=paths`);
   await user.click(user.button(/^Create a journey/));
   await user.sees(/^The journey covers 4 paths/);
   await user.page.getByLabel("Journey ID").fill("quick_shop");
@@ -290,9 +290,9 @@ test("chosen paths become the draft of a journey, with what it would do", async 
   expect(user.errors).toEqual([]);
 });
 
-test("an activity that says nothing is hidden, and what is shown becomes a file", async () => {
+test("an activity can be hidden, and the resulting paths downloaded", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#at=shop.ordered`);
+  await user.open(`${basePath}#at=shop.ordered`);
   await user.click(user.button("Hide"));
   await user.sees(/^100 customers · 160 events/);
   await user.click(user.page.getByRole("button", { name: "Paths", exact: true }));
@@ -308,9 +308,9 @@ test("an activity that says nothing is hidden, and what is shown becomes a file"
   expect(user.errors).toEqual([]);
 });
 
-test("any figure is a table or lines over time, and a cell opens its customers", async () => {
+test("a metric is shown as a table or a line chart, and a cell opens its customers", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/${space}/`);
+  await user.open(`/w/${testWorkspace}/`);
   user.begin();
   await user.click(user.link("Analytics"));
   await user.click(user.link("Explore"));
@@ -336,7 +336,7 @@ test("any figure is a table or lines over time, and a cell opens its customers",
 
 test("a view is saved for everybody with two clicks, and opens as it was", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}#view=waits&goal=shop.paid`);
+  await user.open(`${basePath}#view=waits&goal=shop.paid`);
   await user.sees("Where paths end");
   user.begin();
   await user.click(user.button("Save this view"));
@@ -347,7 +347,7 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
   await user.button("Saved as Who does not pay").waitFor();
 
   const other = await User.with(browser, inject("console"), { name: "Lee" });
-  await other.open(`/w/${space}/`);
+  await other.open(`/w/${testWorkspace}/`);
   await other.click(other.link("Who does not pay"));
   await other.page.getByRole("row", { name: /^ordered 30 30% 36% 30$/ }).waitFor();
   expect(await other.barriers()).toEqual([]);
@@ -363,9 +363,9 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
   expect([...user.errors, ...other.errors]).toEqual([]);
 });
 
-test("saved figures are a dashboard", async () => {
+test("saved reports appear on a dashboard", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(`/w/${space}/dashboard`);
+  await user.open(`/w/${testWorkspace}/dashboard`);
   await user.sees("No saved reports yet");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.link("Explore your data"));
@@ -388,9 +388,9 @@ test("saved figures are a dashboard", async () => {
   expect(user.errors).toEqual([]);
 });
 
-test("paths are those that began in a time, and where there are none the page says why", async () => {
+test("paths are filtered by start time, and an empty result is explained", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   await user.pick("Entry date", "Entered in the last 30 days");
   await user.sees(/^100 customers/);
   await user.pick("Entry date", "Entered in the last 7 days");
@@ -419,7 +419,7 @@ test("every view fits a narrow screen", { tags: ["slow"] }, async () => {
     "compare",
     "conformance",
   ]) {
-    await user.open(`${here}#view=${view}`);
+    await user.open(`${basePath}#view=${view}`);
     await user.sees(/^100 customers/);
     await user.page.locator('[aria-label="Loading"]').first().waitFor({ state: "detached" });
     const { scrollWidth, clientWidth } = await user.page.evaluate(() => {
@@ -432,7 +432,7 @@ test("every view fits a narrow screen", { tags: ["slow"] }, async () => {
   expect(user.errors).toEqual([]);
 });
 
-test("a workspace without signals says how paths get there", async () => {
+test("a workspace without signals explains how to record paths", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open("/w/nobody/paths");
   await user.sees("No paths yet");
@@ -450,9 +450,9 @@ test("a path definition shows its stages instead of all signals", async () => {
     "  - { stage: looked, on: [shop.seen, shop.asked] }",
     "  - { stage: paid for it, on: shop.paid }",
   ].join("\n");
-  await apiOf(inject("server")).paths.publishDefinition({ workspace: space, text, actor: "Ada" });
+  await apiOf(inject("server")).paths.publishDefinition({ workspace: testWorkspace, text, actor: "Ada" });
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   await user.pick("Data source", "From looking to paying");
   // The 53 customers who paid each have a second touchpoint.
   await user.sees(/^100 customers · 153 events/);
@@ -460,7 +460,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   expect(user.page.url()).toContain("of=shop");
   expect(await user.barriers()).toEqual([]);
   // The definition's variables can be used as an axis, a condition and a column.
-  await user.open(`${here}#view=figures&of=shop`);
+  await user.open(`${basePath}#view=figures&of=shop`);
   await user.pick("Columns", "None");
   await user.pick("Rows", "bought");
   const rows = user.page.locator("tbody tr");
@@ -470,14 +470,14 @@ test("a path definition shows its stages instead of all signals", async () => {
   await user.sees("Explore · yes");
   await user.page.getByRole("columnheader", { name: "bought" }).waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.open(here);
+  await user.open(basePath);
   await user.sees(/^100 customers · 251 events/);
   expect(user.errors).toEqual([]);
 });
 
-test("the stages of a journey are paths as well, those of its own past included", async () => {
+test("a journey's stages can be viewed as paths, including its earlier history", async () => {
   const user = await User.with(browser, inject("console"));
-  await user.open(here);
+  await user.open(basePath);
   await user.pick("Data source", "Stages of Shop");
   await user.sees(/^100 entries, 100 customers/);
   // Customers who ordered had already moved to Gone when they paid.

@@ -7,12 +7,12 @@ import { promisify } from "node:util";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { pathViews, type Route, settingsParts, write } from "../src/routing/route";
+import { pathViews, type Route, settingsParts, formatRoute } from "../src/routing/route";
 import { People } from "../src/api/generated/sojourn/v1/people_pb";
 import { Views } from "../src/api/workspaces/views";
 import { sharedBrowser } from "./browser";
 import { binary, type Sojourn, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 const password = "violet kettle marches uphill";
@@ -60,7 +60,7 @@ beforeAll(async () => {
 });
 afterEach(async (context) => {
   await Promise.all(loggedIn.splice(0).map(({ page }) => page.context().clearCookies()));
-  await everybodyLeaves(context);
+  await releaseAllUsers(context);
 });
 afterAll(() => sojourn.stop());
 
@@ -76,7 +76,7 @@ async function logIn(profile: string, address = "/") {
 }
 
 /** Saves a screenshot if PICTURES names a directory. */
-async function picture({ page }: User, name: string) {
+async function saveScreenshot({ page }: User, name: string) {
   if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
 
@@ -134,7 +134,7 @@ async function visitAll(user: User, profile: string) {
   page.on("request", started).on("requestfinished", ended).on("requestfailed", ended);
   const seen = new Map<string, string>();
   for (const route of routes()) {
-    const address = write({ workspace: "default", ...route });
+    const address = formatRoute({ workspace: "default", ...route });
     await page.evaluate((to) => {
       history.pushState(null, "", to);
       dispatchEvent(new PopStateEvent("popstate"));
@@ -145,7 +145,7 @@ async function visitAll(user: User, profile: string) {
     await expect.poll(async () => (await loading.count()) + Math.max(0, pending), { message: address }).toBe(0);
     expect(await main.getByRole("alert").allInnerTexts(), address).toEqual([]);
     seen.set(address.replace("/w/default", ""), await main.innerText());
-    await picture(user, `${profile}${address.replace("/w/default", "").replaceAll(/\W+/g, "-").slice(0, 30)}`);
+    await saveScreenshot(user, `${profile}${address.replace("/w/default", "").replaceAll(/\W+/g, "-").slice(0, 30)}`);
   }
   page.off("request", started).off("requestfinished", ended).off("requestfailed", ended);
   expect(user.errors).toEqual([]);
@@ -191,7 +191,7 @@ test("a Developer can open every page without an error, and sees neither custome
   // The canvas is drawn although the journey's metrics are out of reach.
   await user.open("/w/default/journeys/welcome");
   await user.page.locator(".react-flow__node").getByText("New").waitFor();
-  await picture(user, "developer-canvas");
+  await saveScreenshot(user, "developer-canvas");
 });
 
 test("an administrator connects an application with a custom profile, and manages its tokens", async () => {
@@ -199,13 +199,13 @@ test("an administrator connects an application with a custom profile, and manage
   const { page } = user;
   const dialog = page.getByRole("dialog");
   const confirm = async (verb: string) => {
-    await picture(user, verb.toLowerCase().replaceAll(" ", "-"));
+    await saveScreenshot(user, verb.toLowerCase().replaceAll(" ", "-"));
     await dialog.getByRole("button", { name: verb }).click();
     await dialog.getByRole("button", { name: "Cancel" }).waitFor({ state: "detached" });
   };
   const copySecret = async () => {
     const secret = await dialog.locator("code").innerText();
-    await picture(user, "secret");
+    await saveScreenshot(user, "secret");
     await confirm("Done");
     return secret;
   };
@@ -218,7 +218,7 @@ test("an administrator connects an application with a custom profile, and manage
   expect(await user.barriers()).toEqual([]);
   await confirm("Create profile");
   await page.getByRole("row", { name: /storefront.*Custom.*1 permission/ }).waitFor();
-  await picture(user, "profiles");
+  await saveScreenshot(user, "profiles");
 
   await user.click(user.link("Applications"));
   await user.click(user.button("New application…"));
@@ -240,7 +240,7 @@ test("an administrator connects an application with a custom profile, and manage
   const second = await copySecret();
   await user.sees("Rotated");
   await Promise.all([send(first), send(second)]);
-  await picture(user, "applications");
+  await saveScreenshot(user, "applications");
   expect(await user.barriers()).toEqual([]);
   await user.click(page.getByRole("row", { name: first.slice(0, 16) }).getByRole("button", { name: "Revoke…" }));
   await confirm("Revoke token");
@@ -272,7 +272,7 @@ test("an administrator filters the audit trail, pages through it and exports a f
   const rows = page.getByRole("table", { name: "Audit trail" }).locator("tbody tr");
   await user.sees("Records: hold");
   await user.sees("Templates: send test");
-  await picture(user, "audit");
+  await saveScreenshot(user, "audit");
   expect(await user.barriers()).toEqual([]);
 
   await page.getByLabel("Customer", { exact: true }).fill(customer.value);
@@ -281,7 +281,7 @@ test("an administrator filters the audit trail, pages through it and exports a f
   await user.click(user.button("Details of Records: hold"));
   await user.sees("Executions.Hold");
   await user.sees(root.slice(0, 16));
-  await picture(user, "audit-details");
+  await saveScreenshot(user, "audit-details");
   await user.press("Escape");
 
   await user.click(user.button("Clear"));

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, test } from "vitest";
 import { launch } from "./browser";
-import { home, type Receiver, type Sojourn, startReceiver, startSojourn } from "./server";
+import { consoleDirectory, type Receiver, type Sojourn, startReceiver, startSojourn } from "./server";
 import { User } from "./user";
 import { seed, workspace } from "./world";
 
-const folder = join(home, "pictures");
+const folder = join(consoleDirectory, "pictures");
 
 let browser: Browser;
 let receiver: Receiver;
@@ -26,76 +26,76 @@ afterAll(async () => {
   await receiver.stop();
 });
 
-const here = `/w/${workspace}`;
+const basePath = `/w/${workspace}`;
 
 /** An address, and the buttons that are clicked there. */
-type Shown = string | readonly [address: string, ...buttons: (string | RegExp)[]];
+type PageVisit = string | readonly [address: string, ...buttons: (string | RegExp)[]];
 
-const common: Record<string, Shown> = {
-  home: `${here}/`,
-  paths: `${here}/paths`,
-  analytics: `${here}/paths#view=figures`,
-  dashboard: `${here}/dashboard`,
-  journeys: `${here}/journeys`,
-  executions: `${here}/executions`,
-  customers: `${here}/customers`,
-  draw: `${here}/draw`,
-  templates: `${here}/templates`,
-  template: `${here}/templates/welcome`,
-  inbox: `${here}/inbox`,
-  suppressions: `${here}/suppressions`,
-  messaging: `${here}/settings/messaging`,
-  tasks: `${here}/tasks`,
-  enrol: `${here}/customers/enrol`,
-  catalogue: `${here}/signals/types`,
-  "signal-type": `${here}/signals/types#type=web.signup`,
-  feed: `${here}/signals/live`,
-  signals: `${here}/signals`,
-  hooks: `${here}/hooks`,
-  hook: [`${here}/hooks`, "New webhook…"],
+const commonPages: Record<string, PageVisit> = {
+  home: `${basePath}/`,
+  paths: `${basePath}/paths`,
+  analytics: `${basePath}/paths#view=figures`,
+  dashboard: `${basePath}/dashboard`,
+  journeys: `${basePath}/journeys`,
+  executions: `${basePath}/executions`,
+  customers: `${basePath}/customers`,
+  draw: `${basePath}/draw`,
+  templates: `${basePath}/templates`,
+  template: `${basePath}/templates/welcome`,
+  inbox: `${basePath}/inbox`,
+  suppressions: `${basePath}/suppressions`,
+  messaging: `${basePath}/settings/messaging`,
+  tasks: `${basePath}/tasks`,
+  enrol: `${basePath}/customers/enrol`,
+  catalogue: `${basePath}/signals/types`,
+  "signal-type": `${basePath}/signals/types#type=web.signup`,
+  feed: `${basePath}/signals/live`,
+  signals: `${basePath}/signals`,
+  hooks: `${basePath}/hooks`,
+  hook: [`${basePath}/hooks`, "New webhook…"],
   cluster: "/cluster",
-  identity: `${here}/settings/identity`,
-  endpoints: `${here}/settings/endpoints`,
-  me: `${here}/settings/me`,
-  licences: `${here}/settings/licences`,
-  nowhere: `${here}/nothing`,
+  identity: `${basePath}/settings/identity`,
+  endpoints: `${basePath}/settings/endpoints`,
+  me: `${basePath}/settings/me`,
+  licences: `${basePath}/settings/licences`,
+  nowhere: `${basePath}/nothing`,
 };
 
-const inside: Record<string, Shown> = {
-  "home-week": `${here}/#period=week`,
-  "paths-time": `${here}/paths#measure=median&at=web.signup`,
-  "paths-whole": `${here}/paths#view=paths`,
-  "paths-flow": `${here}/paths#view=flow`,
-  "paths-funnel": `${here}/paths#view=funnel`,
-  "paths-waits": `${here}/paths#view=waits`,
-  "paths-compare": `${here}/paths#view=compare&group={"has":"web.email.confirmed"}`,
-  "paths-conformance": `${here}/paths#view=conformance&model=loan`,
-  "paths-journey": [`${here}/paths#view=paths`, /^Create a journey/],
-  "analytics-lines": `${here}/paths#view=figures&stages=loan&as=drawing`,
-  journey: `${here}/journeys/loan#at=applied`,
-  "journey-time": `${here}/journeys/loan#show=time`,
-  builder: `${here}/journeys/loan/edit#at=applied/2`,
-  try: `${here}/journeys/loan/edit#at=applied&try=2`,
-  publish: [`${here}/journeys/loan/edit`, "Publish…", "Replay recorded signals"],
-  move: [`${here}/customers#email=ada@example.com`, "Move…"],
-  "journey-table": `${here}/journeys/welcome#as=table`,
-  nobody: `${here}/executions#journey=loan&stage=applied&incident=yes`,
-  filtered: `${here}/executions#journey=loan&stage=applied&status=active`,
-  customer: `${here}/customers#email=ada@example.com`,
-  failed: `${here}/customers#email=finn@example.com`,
-  ended: `${here}/customers#email=cleo@example.com`,
-  "no-customer": `${here}/customers#email=nobody@example.com`,
-  "endpoints-failed": `${here}/settings/endpoints#at=scoring`,
+const detailPages: Record<string, PageVisit> = {
+  "home-week": `${basePath}/#period=week`,
+  "paths-time": `${basePath}/paths#measure=median&at=web.signup`,
+  "paths-whole": `${basePath}/paths#view=paths`,
+  "paths-flow": `${basePath}/paths#view=flow`,
+  "paths-funnel": `${basePath}/paths#view=funnel`,
+  "paths-waits": `${basePath}/paths#view=waits`,
+  "paths-compare": `${basePath}/paths#view=compare&group={"has":"web.email.confirmed"}`,
+  "paths-conformance": `${basePath}/paths#view=conformance&model=loan`,
+  "paths-journey": [`${basePath}/paths#view=paths`, /^Create a journey/],
+  "analytics-lines": `${basePath}/paths#view=figures&stages=loan&as=drawing`,
+  journey: `${basePath}/journeys/loan#at=applied`,
+  "journey-time": `${basePath}/journeys/loan#show=time`,
+  builder: `${basePath}/journeys/loan/edit#at=applied/2`,
+  try: `${basePath}/journeys/loan/edit#at=applied&try=2`,
+  publish: [`${basePath}/journeys/loan/edit`, "Publish…", "Replay recorded signals"],
+  move: [`${basePath}/customers#email=ada@example.com`, "Move…"],
+  "journey-table": `${basePath}/journeys/welcome#as=table`,
+  nobody: `${basePath}/executions#journey=loan&stage=applied&incident=yes`,
+  filtered: `${basePath}/executions#journey=loan&stage=applied&status=active`,
+  customer: `${basePath}/customers#email=ada@example.com`,
+  failed: `${basePath}/customers#email=finn@example.com`,
+  ended: `${basePath}/customers#email=cleo@example.com`,
+  "no-customer": `${basePath}/customers#email=nobody@example.com`,
+  "endpoints-failed": `${basePath}/settings/endpoints#at=scoring`,
   shard: "/cluster#shard=3",
 };
 
 /** The saved reports that the dashboard shows. */
-const saved = [
+const savedReports = [
   ["Time in stage", "stages=loan&figure=wait"],
   ["Customers by week", "rows=activity&columns=week&as=drawing"],
 ] as const;
 
-async function save(user: User, name: string) {
+async function saveScreenshot(user: User, name: string) {
   const { page } = user;
   await page.locator("h1").waitFor();
   // A CSS selector also finds loading indicators inside diagrams, which are hidden from role queries.
@@ -111,9 +111,9 @@ async function save(user: User, name: string) {
   await page.setViewportSize({ width, height });
 }
 
-async function tour(
+async function screenshotPages(
   url: string,
-  pages: Record<string, Shown>,
+  pages: Record<string, PageVisit>,
   state: string,
   { width = 1280, broken = false }: { width?: number; broken?: boolean } = {},
 ) {
@@ -125,13 +125,13 @@ async function tour(
       await user.open(address);
       // The buttons don't appear while the server is down.
       if (!broken) for (const button of buttons) await user.button(button).click();
-      await save(user, `${name}-${state}-${dark ? "dark" : "light"}${width === 1280 ? "" : `-${width}`}`);
+      await saveScreenshot(user, `${name}-${state}-${dark ? "dark" : "light"}${width === 1280 ? "" : `-${width}`}`);
     }
     await user.leave();
   }
 }
 
-async function fresh(then: (sojourn: Sojourn) => Promise<void>) {
+async function withFreshServer(then: (sojourn: Sojourn) => Promise<void>) {
   const sojourn = await startSojourn();
   try {
     await then(sojourn);
@@ -140,23 +140,25 @@ async function fresh(then: (sojourn: Sojourn) => Promise<void>) {
   }
 }
 
-test("full", { timeout: 600_000 }, () =>
-  fresh(async ({ api, page }) => {
+test("screenshots of every page with data", { timeout: 600_000 }, () =>
+  withFreshServer(async ({ api, page }) => {
     await seed(api, receiver, { crowd: 2_000, applications: 400 });
     const { text, tests } = await api.journeys.get({ workspace, journey: "loan" });
     const draft = { text: text.replace("within: 3d", "within: 5d"), tests, baseVersion: 1, actor: "Kim" };
     await api.journeys.putDraft({ workspace, journey: "loan", ...draft });
-    for (const [name, asked] of saved) {
+    for (const [name, asked] of savedReports) {
       await api.views.put({ workspace, name, address: `/paths#view=figures&${asked}`, actor: "Kim" });
     }
-    await tour(page, { ...common, ...inside }, "full");
-    await tour(page, { ...common, ...inside }, "full", { width: 320 });
+    await screenshotPages(page, { ...commonPages, ...detailPages }, "full");
+    await screenshotPages(page, { ...commonPages, ...detailPages }, "full", { width: 320 });
   }),
 );
 
-test("empty", { timeout: 300_000 }, () => fresh(({ page }) => tour(page, common, "empty")));
+test("screenshots of every page without data", { timeout: 300_000 }, () =>
+  withFreshServer(({ page }) => screenshotPages(page, commonPages, "empty")),
+);
 
 // The page was loaded, and the server behind it is gone.
-test("broken", { timeout: 300_000 }, () =>
-  fresh(({ page }) => tour(page, { ...common, ...inside }, "broken", { broken: true })),
+test("screenshots of every page with the server down", { timeout: 300_000 }, () =>
+  withFreshServer(({ page }) => screenshotPages(page, { ...commonPages, ...detailPages }, "broken", { broken: true })),
 );

@@ -1,10 +1,10 @@
 // Exporting and erasing a customer. The server is its own, because a purge rewrites all of its files.
 import { readFile } from "node:fs/promises";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { picture } from "./screens";
+import { saveScreenshot } from "./screens";
 import { sharedBrowser } from "./browser";
 import { type Sojourn, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 let server: Sojourn;
@@ -12,7 +12,7 @@ let server: Sojourn;
 beforeAll(async () => {
   server = await startSojourn("--shards", "2");
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(() => server.stop());
 
 test("an administrator exports a customer, erases them and gets a receipt", async () => {
@@ -117,10 +117,10 @@ test("an administrator erases the people in a file, sets a retention period and 
   await user.click(user.page.getByRole("button", { name: "Dry run…" }).last());
   await user.sees(/0 signals and 0 ended records would be deleted now/);
   await user.sees(/the deduplication window/);
-  await picture(user, "history-retention-dry-run");
+  await saveScreenshot(user, "history-retention-dry-run");
   await user.click(user.button("Delete old history"));
   await user.sees(/Signals and ended records are deleted after 3 days/);
-  await picture(user, "history-retention");
+  await saveScreenshot(user, "history-retention");
   await user.click(user.button("Restrict downloads…"));
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Restrict downloads" }));
   await user.sees(/Only administrators and profiles with the permission/);

@@ -14,7 +14,16 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterAll, expect, test } from "vitest";
 import { LoginTests } from "../src/api/access/login-tests";
 import { People } from "../src/api/access/people";
-import { algorithms, clientSecret, encode, type Json, jwt, keys, MockProvider, type Shape } from "./mock-provider";
+import {
+  algorithms,
+  clientSecret,
+  encode,
+  type Json,
+  jwt,
+  keys,
+  MockProvider,
+  type ResponseOverrides,
+} from "./mock-provider";
 import { selfSigned } from "./proxy";
 import { binary, startServing } from "./server";
 
@@ -24,19 +33,19 @@ async function listen(server: Server) {
 }
 
 const folder = mkdtempSync(join(tmpdir(), "sojourn-providers-"));
-const plain = createServer();
-const provider = new MockProvider(await listen(plain));
-plain.on("request", provider.handle);
+const httpServer = createServer();
+const provider = new MockProvider(await listen(httpServer));
+httpServer.on("request", provider.handle);
 
 // Nothing listens on this provider's port. Only the outgoing proxy's tunnels lead to it.
-const remote = new MockProvider("https://localhost:1");
-const tunnelled = createTlsServer(selfSigned(folder), remote.handle);
-const outgoing = createServer((_, response) => response.writeHead(502).end());
-outgoing.on("connect", (_, socket) => {
+const remoteProvider = new MockProvider("https://localhost:1");
+const tlsServer = createTlsServer(selfSigned(folder), remoteProvider.handle);
+const outgoingProxy = createServer((_, response) => response.writeHead(502).end());
+outgoingProxy.on("connect", (_, socket) => {
   socket.write("HTTP/1.1 200 OK\r\n\r\n");
-  tunnelled.emit("connection", socket);
+  tlsServer.emit("connection", socket);
 });
-const outgoingUrl = await listen(outgoing);
+const outgoingUrl = await listen(outgoingProxy);
 
 const env = {
   CLIENT_SECRET: clientSecret,
@@ -51,8 +60,8 @@ const loginTests = createClient(LoginTests, transport);
 
 afterAll(async () => {
   await sojourn.stop();
-  plain.close();
-  outgoing.close();
+  httpServer.close();
+  outgoingProxy.close();
   rmSync(folder, { recursive: true });
 });
 
@@ -71,7 +80,7 @@ async function configure({ claim = "groups", ...settings }: Settings = {}, mock 
 }
 
 /** Does the provider's part of a login as `sub`, and returns what it would redirect the browser with. */
-function authorize(url: string, sub: string, shape: Shape, mock = provider) {
+function authorize(url: string, sub: string, shape: ResponseOverrides, mock = provider) {
   const query = new URL(url).searchParams;
   mock.shape = shape;
   mock.login = { sub, email: `${sub}@example.com`, nonce: query.get("nonce") };
@@ -79,26 +88,26 @@ function authorize(url: string, sub: string, shape: Shape, mock = provider) {
   return { ...redirect, redirectedUrl: `${query.get("redirect_uri")}?${new URLSearchParams(redirect)}` };
 }
 
-async function logIn(sub: string, shape: Shape = {}, mock = provider) {
+async function logIn(sub: string, shape: ResponseOverrides = {}, mock = provider) {
   const { url, secret } = await people.beginLogin({ provider: "sso" });
   const { code, state } = authorize(url, sub, shape, mock);
   return (await people.finishLogin({ provider: "sso", secret, code, state })).person;
 }
 
-async function testLogin(sub: string, shape: Shape = {}) {
+async function testLogin(sub: string, shape: ResponseOverrides = {}) {
   const { url, secret } = await loginTests.begin({ provider: "sso" });
   return loginTests.finish({ provider: "sso", secret, redirectedUrl: authorize(url, sub, shape).redirectedUrl });
 }
 
 const accounts = async () => (await people.list({ workspace: "*" })).people.map(({ email }) => email);
 const inSeconds = (seconds: number) => Date.now() / 1000 + seconds;
-const signed = (header: Json, key?: Parameters<typeof jwt>[2]): Shape => ({
+const signedWith = (header: Json, key?: Parameters<typeof jwt>[2]): ResponseOverrides => ({
   idToken: (claims) => jwt(claims, header, key),
 });
-const bare = { email: undefined, groups: undefined };
-const roles = "urn:zitadel:iam:org:project:roles";
+const withoutEmailOrGroups = { email: undefined, groups: undefined };
+const rolesClaim = "urn:zitadel:iam:org:project:roles";
 
-const accepted: Record<string, Shape & Settings> = {
+const acceptedResponses: Record<string, ResponseOverrides & Settings> = {
   auth0: {
     claim: "https://example.com/roles",
     claims: { updated_at: "2026-03-02T10:59:07.841Z", "https://example.com/roles": ["marketing"] },
@@ -109,10 +118,10 @@ const accepted: Record<string, Shape & Settings> = {
     info: { email: "cognito@example.com", email_verified: "true", phone_number_verified: "false", address: "{}" },
   },
   zitadel: {
-    claim: roles,
+    claim: rolesClaim,
     trustedAudiences: ["2310"],
-    claims: { ...bare, aud: ["sojourn", "2310"], azp: "sojourn" },
-    info: { email: "zitadel@example.com", locale: null, [roles]: { marketing: { 2019: "acme.example" } } },
+    claims: { ...withoutEmailOrGroups, aud: ["sojourn", "2310"], azp: "sojourn" },
+    info: { email: "zitadel@example.com", locale: null, [rolesClaim]: { marketing: { 2019: "acme.example" } } },
   },
   entra: {
     emailClaim: "preferred_username",
@@ -122,28 +131,36 @@ const accepted: Record<string, Shape & Settings> = {
   adfs: {
     claim: "role",
     emailClaim: "upn",
-    claims: { ...bare, upn: "adfs@example.com", role: "marketing", auth_time: "2026-03-02T10:59:07.841Z" },
+    claims: {
+      ...withoutEmailOrGroups,
+      upn: "adfs@example.com",
+      role: "marketing",
+      auth_time: "2026-03-02T10:59:07.841Z",
+    },
     tokenResponse: { token_type: "bearer" },
     info: 401,
-    ...signed({ kid: undefined, x5t: "thumbprint", typ: "JWT" }),
+    ...signedWith({ kid: undefined, x5t: "thumbprint", typ: "JWT" }),
   },
   google: { claim: "hd", claims: { iss: new URL(provider.issuer).host, azp: "sojourn", hd: "marketing" } },
-  okta: { claims: bare, info: { email: "okta@example.com", email_verified: true, groups: ["Everyone", "marketing"] } },
+  okta: {
+    claims: withoutEmailOrGroups,
+    info: { email: "okta@example.com", email_verified: true, groups: ["Everyone", "marketing"] },
+  },
   keycloak: {
     claim: "realm_access.roles",
     claims: { typ: "ID", nbf: 0 },
     info: { realm_access: { roles: ["marketing"] } },
     signsInfo: true,
   },
-  authentik: { keySet: {}, ...signed({ alg: "HS256", kid: undefined }) },
+  authentik: { keySet: {}, ...signedWith({ alg: "HS256", kid: undefined }) },
   gitlab: { claims: { groups: undefined, groups_direct: [], sub_legacy: "9f" }, info: { groups: ["marketing"] } },
   onelogin: { postOnly: true, claims: { updated_at: "2026-03-02T10:59:07Z", name: null, groups: "marketing" } },
   late: { idToken: (claims) => jwt({ ...claims, exp: inSeconds(-10), iat: inSeconds(30) }) },
-  ...Object.fromEntries(algorithms.map((alg) => [alg.toLowerCase(), signed({ alg })])),
+  ...Object.fromEntries(algorithms.map((alg) => [alg.toLowerCase(), signedWith({ alg })])),
 };
 
 test("people log in with the responses of common providers, and with every algorithm", async () => {
-  for (const [name, { claim, emailClaim, trustedAudiences, ...shape }] of Object.entries(accepted)) {
+  for (const [name, { claim, emailClaim, trustedAudiences, ...shape }] of Object.entries(acceptedResponses)) {
     await configure({ claim, emailClaim, trustedAudiences });
     await expect(logIn(name, shape), `${name}`).resolves.toMatchObject({
       email: `${name}@example.com`,
@@ -157,18 +174,18 @@ test("invalid responses are refused, and a test login says why", async () => {
   const publicKey = String(keys.rsa.publicKey.export({ format: "pem", type: "spki" }));
   const forEncryption = { keys: [{ ...keys.rsa.publicKey.export({ format: "jwk" }), kid: "rsa", use: "enc" }] };
   const altered = (claims: Json) => jwt(claims).replace(encode(claims), encode({ ...claims, sub: "okta" }));
-  const invalid: [string, Shape][] = [
-    ["signature", signed({ alg: "none" })],
-    ["signature", signed({ alg: "ES256" }, stranger)],
-    ["signature", signed({ alg: "HS256" }, publicKey)],
-    ["signature", signed({ alg: "HS256" }, "")],
-    ["signature", signed({ kid: "p256" })],
+  const invalid: [string, ResponseOverrides][] = [
+    ["signature", signedWith({ alg: "none" })],
+    ["signature", signedWith({ alg: "ES256" }, stranger)],
+    ["signature", signedWith({ alg: "HS256" }, publicKey)],
+    ["signature", signedWith({ alg: "HS256" }, "")],
+    ["signature", signedWith({ kid: "p256" })],
     ["signature", { keySet: forEncryption }],
     ["signature", { idToken: altered }],
-    ["2048 bits", signed({ kid: "weak" }, keys.weak.privateKey)],
-    ["algorithm", { ...signed({ alg: "HS256" }), discovery: { id_token_signing_alg_values_supported: ["RS256"] } }],
-    ["extension", signed({ crit: ["b64"], b64: true })],
-    ["at+jwt", signed({ typ: "at+jwt" })],
+    ["2048 bits", signedWith({ kid: "weak" }, keys.weak.privateKey)],
+    ["algorithm", { ...signedWith({ alg: "HS256" }), discovery: { id_token_signing_alg_values_supported: ["RS256"] } }],
+    ["extension", signedWith({ crit: ["b64"], b64: true })],
+    ["at+jwt", signedWith({ typ: "at+jwt" })],
     ["encrypted", { idToken: () => "a.b.c.d.e" }],
     ["no ID token", { tokenResponse: { id_token: undefined } }],
     ["its issuer is", { claims: { iss: `${provider.issuer}/other` } }],
@@ -182,8 +199,11 @@ test("invalid responses are refused, and a test login says why", async () => {
     ["not valid for another", { claims: { nbf: inSeconds(3_600) } }],
     ["`exp`", { claims: { exp: "never" } }],
     ["`sub`", { claims: { sub: "" } }],
-    ["different subject", { claims: bare, info: { sub: "okta", email: "eve@example.com", groups: ["marketing"] } }],
-    ...["iss", "aud", "exp", "iat", "nonce", "sub"].map((name): [string, Shape] => [
+    [
+      "different subject",
+      { claims: withoutEmailOrGroups, info: { sub: "okta", email: "eve@example.com", groups: ["marketing"] } },
+    ],
+    ...["iss", "aud", "exp", "iat", "nonce", "sub"].map((name): [string, ResponseOverrides] => [
       `\`${name}\``,
       { claims: { [name]: undefined } },
     ]),
@@ -197,7 +217,10 @@ test("invalid responses are refused, and a test login says why", async () => {
   }
   for (const shape of [
     ...[false, "false", "False", 0].map((verified) => ({ claims: { email_verified: verified } })),
-    { claims: { ...bare, email_verified: true }, info: { email: "eve@example.com", email_verified: "false" } },
+    {
+      claims: { ...withoutEmailOrGroups, email_verified: true },
+      info: { email: "eve@example.com", email_verified: "false" },
+    },
     { claims: { email: undefined, preferred_username: "eve@example.com" } },
   ])
     await expect(logIn("eve", shape)).rejects.toThrow("verified email address");
@@ -269,6 +292,6 @@ test("a test login changes nothing, and cannot become a real one", async () => {
 });
 
 test("HTTPS requests to a provider go through HTTPS_PROXY", async () => {
-  await configure({}, remote);
-  expect(await logIn("pia", {}, remote)).toMatchObject({ email: "pia@example.com" });
+  await configure({}, remoteProvider);
+  expect(await logIn("pia", {}, remoteProvider)).toMatchObject({ email: "pia@example.com" });
 });

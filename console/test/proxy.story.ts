@@ -11,12 +11,12 @@ import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { prepareProxy } from "./proxy";
 import { binary, type Sojourn, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 const folder = mkdtempSync(join(tmpdir(), "sojourn-proxied-"));
 const proxy = await prepareProxy();
-const client = "127.0.9.9";
+const clientAddress = "127.0.9.9";
 let sojourn: Sojourn;
 
 /** Sends a request through the proxy, from another loopback address than the proxy's. */
@@ -25,7 +25,7 @@ async function post(path: string, headers: Record<string, string>, body: string 
     method: "POST",
     headers,
     ca: proxy.ca,
-    localAddress: client,
+    localAddress: clientAddress,
     agent: false,
   });
   const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
@@ -41,7 +41,7 @@ async function call(path: string, body: object, headers: Record<string, string> 
 beforeAll(async () => {
   sojourn = await startServing(join(folder, "data"), proxy.env, "--bootstrap", "--shards", "1");
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(async () => {
   await proxy.stop();
   await sojourn.stop();
@@ -55,7 +55,7 @@ test.for(["nginx", "caddy"] as const)("the console and the API work behind %s", 
   expect(invited).toMatchObject({ status: 200, headers: { "strict-transport-security": "max-age=31536000" } });
   expect(invited.body).toContain(`${proxy.url}/login/invitation#`);
   const trail = await call("audit/list", { workspace: "default" });
-  expect(trail.body).toContain(`"${client}"`);
+  expect(trail.body).toContain(`"${clientAddress}"`);
   expect(trail.body).not.toContain("192.0.2.66");
   expect((await call("people/invite", invitation, { origin: "https://127.0.0.1" })).status).toBe(403);
 

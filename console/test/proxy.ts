@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { vi } from "vitest";
-import { home } from "./server";
+import { consoleDirectory } from "./server";
 
 export type ProxyKind = "nginx" | "caddy";
 
@@ -21,7 +21,7 @@ export function selfSigned(folder: string, name = "localhost") {
 
 /** A code block of docs/production/proxy.md, with its examples replaced. */
 function fromManual(language: string, replacements: Record<string, string>): string {
-  const page = readFileSync(join(home, "../docs/production/proxy.md"), "utf8");
+  const page = readFileSync(join(consoleDirectory, "../docs/production/proxy.md"), "utf8");
   let text = page.split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
   for (const [example, value] of Object.entries(replacements)) {
     if (!text.includes(example)) throw new Error(`the manual's ${language} block no longer has "${example}"`);

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { binary, home, type Sojourn, startSojourn } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { binary, consoleDirectory, type Sojourn, startSojourn } from "./server";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 const run = promisify(execFile);
@@ -30,7 +30,7 @@ repeats: keep
 `;
 
 /** More than the first page of either list. */
-const customers = ["007", "+15550100", "=1+1", "<a&b>_x0041_", ...Array.from({ length: 246 }, (_, n) => `c${n}`)];
+const CUSTOMER_COUNT = ["007", "+15550100", "=1+1", "<a&b>_x0041_", ...Array.from({ length: 246 }, (_, n) => `c${n}`)];
 
 beforeAll(async () => {
   server = await startSojourn("--shards", "2");
@@ -44,7 +44,7 @@ beforeAll(async () => {
     time: BigInt(Date.parse(time)) * 1000n,
     identifiers: [{ name: "id", value }],
   });
-  const signals = customers.flatMap((name, n) => [
+  const signals = CUSTOMER_COUNT.flatMap((name, n) => [
     signal(name, "shop.opened", n < 10 ? "2026-03-01T12:00:00Z" : "2026-03-10T12:00:00Z"),
     // Each bit of the customer's number is a page, so that every path is different.
     ...[...n.toString(2)].map((bit, at) => signal(name, `web.page${bit}`, `2026-03-01T12:0${at}:00Z`)),
@@ -53,13 +53,13 @@ beforeAll(async () => {
   for (let at = 0; at < signals.length; at += 500)
     await server.api.signals.sendBatch({ signals: signals.slice(at, at + 500) });
 }, 120_000);
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(async () => {
   await server.stop();
   await rm(folder, { recursive: true });
 });
 
-async function saved(user: User, button: string | RegExp): Promise<string> {
+async function downloadFile(user: User, button: string | RegExp): Promise<string> {
   const downloading = user.page.waitForEvent("download");
   await user.click(user.button(button));
   const download = await downloading;
@@ -77,12 +77,12 @@ async function column(path: string, name: string): Promise<unknown[] | undefined
     console.warn("skipped: reading a saved file: SOJOURN_PYTHON names no interpreter");
     return undefined;
   }
-  const reading = run(python, [join(home, "../chaos-tests/python/read_export.py")]);
+  const reading = run(python, [join(consoleDirectory, "../chaos-tests/python/read_export.py")]);
   reading.child.stdin?.end(JSON.stringify({ rows: path }));
   return (JSON.parse((await reading).stdout) as Record<string, unknown>[]).map((row) => row[name]);
 }
 
-async function picture({ page }: User, name: string) {
+async function saveScreenshot({ page }: User, name: string) {
   if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
 
@@ -90,26 +90,26 @@ test("executions are filtered by period, and a file has all of them with their i
   const user = await User.with(browser, server.page);
   await user.open("/w/default/executions");
   await user.sees("250 records");
-  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(250);
-  const workbook = await saved(user, "Export Excel");
+  expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(250);
+  const workbook = await downloadFile(user, "Export Excel");
   const names = await column(workbook, "Customer");
   // openpyxl leaves Excel's escapes in inline strings.
   if (names)
-    expect(names.map((name) => (name as string).replace("_x005f_", "_")).toSorted()).toEqual(customers.toSorted());
+    expect(names.map((name) => (name as string).replace("_x005f_", "_")).toSorted()).toEqual(CUSTOMER_COUNT.toSorted());
   const times = await column(workbook, "Started (UTC)");
   if (times) expect(new Set(times)).toEqual(new Set(["2026-03-01 12:00:00", "2026-03-10 12:00:00"]));
 
   await user.pick("Add a filter", "Period…");
   await user.page.getByLabel("Last day").fill("2026-03-05");
   expect(await user.barriers()).toEqual([]);
-  await picture(user, "records-period");
+  await saveScreenshot(user, "records-period");
   await user.click(user.button("Add period"));
   await user.sees(/^10 records$/);
-  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(10);
+  expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(10);
 
   await user.open("/w/default/executions#started=2026-03-01T12:00:00.001Z..2026-03-10T12:00:00.001Z");
   await user.sees(/^240 records$/);
-  await picture(user, "records-executions");
+  await saveScreenshot(user, "records-executions");
   expect(user.errors).toEqual([]);
 });
 
@@ -125,18 +125,18 @@ test(
     await user.sees(/^260 paths of 250 customers/);
     await user.page.getByRole("columnheader", { name: "Started" }).waitFor();
     expect(await user.barriers()).toEqual([]);
-    await picture(user, "records-paths");
-    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(260);
+    await saveScreenshot(user, "records-paths");
+    expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(260);
 
     await user.open("/w/default/records#of=sessions&since=2026-03-05");
     await user.sees(/^10 customers$/);
     await user.open("/w/default/paths#of=sessions&view=paths");
     await user.sees(/^250 distinct paths/);
-    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(250);
+    expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(250);
     await user.open("/w/default/paths#view=conformance");
     await user.page.getByRole("columnheader", { name: "Deviations" }).waitFor();
     const deviations = await user.page.locator("tbody tr").count();
-    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(deviations);
+    expect(await rowsIn(await downloadFile(user, "Export CSV"))).toHaveLength(deviations);
     expect(user.errors).toEqual([]);
   },
 );
@@ -147,20 +147,20 @@ test("history is exported in every format, and continues from a position", async
   await user.click(user.link("Export history"));
   for (const format of ["xlsx", "parquet", "jsonl"]) {
     await user.page.getByLabel("Format").selectOption(format);
-    const stages = await column(await saved(user, /^Export$/), "stage");
+    const stages = await column(await downloadFile(user, /^Export$/), "stage");
     await user.sees("Exported 250 rows.");
-    if (stages) expect(stages).toEqual(customers.map(() => "browsing"));
+    if (stages) expect(stages).toEqual(CUSTOMER_COUNT.map(() => "browsing"));
   }
   await user.click(user.page.getByText("Position for the next export"));
   const position = (await user.page.getByText(/^pos_/).textContent()) ?? "";
   expect(await user.barriers()).toEqual([]);
-  await picture(user, "records-export");
+  await saveScreenshot(user, "records-export");
 
   const identifiers = [{ name: "id", value: "007" }];
   await server.api.signals.send({ signal: { id: "paid", source: "shop", type: "shop.paid", identifiers } });
   await user.page.getByLabel("Only changes since").fill(position);
   await user.page.getByLabel("Format").selectOption("csv");
-  expect(await rowsIn(await saved(user, /^Export$/))).toEqual([
+  expect(await rowsIn(await downloadFile(user, /^Export$/))).toEqual([
     expect.stringContaining(",007,,1,browsing,left,"),
     expect.stringContaining(",007,,2,paid,final,"),
   ]);

@@ -11,7 +11,7 @@ export interface Mail {
 
 const decode = (text: string) => text.replaceAll("=\n", "").replaceAll("=3D", "=");
 
-function converse(socket: Socket, login: string, received: Mail[]) {
+function handleSmtpSession(socket: Socket, login: string, received: Mail[]) {
   let [to, isLoggedIn] = ["", false];
   let data: string[] | undefined;
   const replyTo = (line: string) => {
@@ -39,7 +39,7 @@ function converse(socket: Socket, login: string, received: Mail[]) {
 
 export async function startRelay(user: string, password: string) {
   const received: Mail[] = [];
-  const server = createServer((socket) => converse(socket, btoa(`\0${user}\0${password}`), received));
+  const server = createServer((socket) => handleSmtpSession(socket, btoa(`\0${user}\0${password}`), received));
   await once(server.listen(0, "127.0.0.1"), "listening");
   return { port: (server.address() as AddressInfo).port, received, stop: () => server.close() };
 }

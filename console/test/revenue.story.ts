@@ -3,15 +3,15 @@ import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import type { Card } from "../src/api/analytics/dashboards";
 import { sharedBrowser } from "./browser";
-import { fitsPhone, picture } from "./screens";
+import { fitsPhone, saveScreenshot } from "./screens";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
-const workspace = `revenue-${run}`;
-const here = `/w/${workspace}`;
+const workspace = `revenue-${runId}`;
+const basePath = `/w/${workspace}`;
 
 const journey = `
 journey: shop
@@ -72,12 +72,12 @@ beforeAll(async () => {
   const joined = ["ann", "di"].map((name) => ({ who: address(name), type: "shop.joined" }));
   await send(api, [...visits, ...paid, { who: address("ed"), type: "shop.left", ago: 19 }, ...joined], workspace);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const card = (user: User, name: string) => user.page.getByRole("region", { name, exact: true });
 
 /** Waits until a table has these rows. */
-const shows = (table: Locator, rows: string[]) =>
+const expectRows = (table: Locator, rows: string[]) =>
   expect
     .poll(async () =>
       (await table.locator("tbody tr").allInnerTexts()).map((row) => row.replaceAll(/\s+/g, " ").trim()).toSorted(),
@@ -85,7 +85,7 @@ const shows = (table: Locator, rows: string[]) =>
     .toEqual(rows.toSorted());
 
 /** Follows a link, checks that the list has exactly these customers, and goes back. */
-async function opens(user: User, link: Locator, names: string[]) {
+async function expectLinkOpens(user: User, link: Locator, names: string[]) {
   await link.click();
   const listed = user.page.getByRole("table", { name: /^Customers, most/ }).locator("tbody tr td:first-child");
   await expect.poll(async () => (await listed.allTextContents()).toSorted()).toEqual(names.map(address));
@@ -93,7 +93,7 @@ async function opens(user: User, link: Locator, names: string[]) {
 }
 
 async function looksRight(user: User, name: string) {
-  await picture(user, name);
+  await saveScreenshot(user, name);
   await fitsPhone(user, name);
   expect(await user.barriers()).toEqual([]);
 }
@@ -108,7 +108,7 @@ async function choose(within: Locator, label: string, option: string) {
 test("the card editor offers the activities once a large workspace has been read", async () => {
   await api.dashboards.put({ workspace, text: "{ dashboard: large }", actor: "Ada" });
   const user = await User.with(browser, inject("console"));
-  await user.open(`${here}/analytics/large`);
+  await user.open(`${basePath}/analytics/large`);
   const preparing = { status: 503, json: { code: "unavailable", message: "the paths are still being read" } };
   await user.page.route("**/sojourn.v1.Paths/Report", (route) => route.fulfill(preparing), { times: 3 });
   await user.click(user.button("Add card"));
@@ -125,7 +125,7 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
     await dialog.getByRole("button", { name, exact: true }).click();
     await dialog.waitFor({ state: "detached" });
   };
-  await user.open(`${here}/analytics/sales`);
+  await user.open(`${basePath}/analytics/sales`);
   await user.click(user.button("Add card"));
   await user.type("Revenue");
   await dialog.getByRole("button", { name: "Table" }).click();
@@ -133,12 +133,12 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   await choose(dialog, "Property", "amount (event)");
   await choose(dialog, "Count only", "paid");
   await choose(dialog, "Rows", "currency (event)");
-  await shows(dialog, ["EUR 200", "JPY 16,000", "USD 7", "All 16,207"]);
+  await expectRows(dialog, ["EUR 200", "JPY 16,000", "USD 7", "All 16,207"]);
   await choose(dialog, "Where", "amount (event)");
   await user.sees("Required: a value for each condition.");
   await choose(dialog, "amount (event)", "is a number");
   await dialog.getByLabel("At least").fill("20");
-  await shows(dialog, ["EUR 200", "JPY 16,000", "All 16,200"]);
+  await expectRows(dialog, ["EUR 200", "JPY 16,000", "All 16,200"]);
   await looksRight(user, "revenue-editor");
   await confirm("Add card");
 
@@ -159,21 +159,25 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   await looksRight(user, "revenue-funnel");
   await confirm("Add card");
   const ordered = card(user, "Orders in euros").getByRole("group", { name: /paid.*, ads$/ });
-  await opens(user, ordered.getByRole("link"), ["ann", "cy"]);
+  await expectLinkOpens(user, ordered.getByRole("link"), ["ann", "cy"]);
 
   await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));
   await choose(dialog, "Add a filter", "country (customer)");
   await looksRight(user, "revenue-settings");
   await confirm("Save settings");
   await user.pick("Country: All", "NL");
-  await shows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
   await user.page.reload();
   await user.button("Country: NL").waitFor();
-  await shows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await expectRows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
   await looksRight(user, "revenue-dashboard");
-  await opens(user, card(user, "Revenue").getByRole("link", { name: "50", exact: true }), ["ann", "cy"]);
+  await expectLinkOpens(user, card(user, "Revenue").getByRole("link", { name: "50", exact: true }), ["ann", "cy"]);
   await user.click(user.button("Clear filters"));
-  await opens(user, card(user, "Revenue").getByRole("link", { name: "200", exact: true }), ["ann", "bo", "cy"]);
+  await expectLinkOpens(user, card(user, "Revenue").getByRole("link", { name: "200", exact: true }), [
+    "ann",
+    "bo",
+    "cy",
+  ]);
 
   await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));
   await choose(dialog, "Leave out events", "currency (event)");
@@ -181,10 +185,10 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   await dialog.getByLabel("Text", { exact: true }).fill("jp");
   await looksRight(user, "revenue-exclude");
   await confirm("Save settings");
-  await shows(card(user, "Revenue"), ["EUR 200", "All 200"]);
+  await expectRows(card(user, "Revenue"), ["EUR 200", "All 200"]);
   await card(user, "Revenue").getByRole("button", { name: "How this is counted" }).click();
   await user.sees("Events with currency containing jp are left out.");
-  await picture(user, "revenue-method");
+  await saveScreenshot(user, "revenue-method");
   await user.press("Escape");
 
   await user.click(user.link("Explore"));
@@ -198,17 +202,17 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   const main = user.page.getByRole("main");
   await choose(main, "Value", "EUR");
   await choose(main, "Value", "USD");
-  await shows(main, ["DE 150", "NL 57", "All 207"]);
+  await expectRows(main, ["DE 150", "NL 57", "All 207"]);
   await looksRight(user, "revenue-explore");
-  await opens(user, user.link(/^57$/), ["ann", "cy"]);
+  await expectLinkOpens(user, user.link(/^57$/), ["ann", "cy"]);
 
-  await user.open(`${here}/paths#view=funnel&step=shop.visit&step=shop.paid`);
+  await user.open(`${basePath}/paths#view=funnel&step=shop.visit&step=shop.paid`);
   await user.pick("Add filter", "Property");
   await user.pick("Where", "country (customer)");
   await choose(main, "country (customer)", "is not");
   await choose(main, "Value", "NL");
   await looksRight(user, "revenue-path-finder");
-  await opens(user, main.locator("ol b").last().getByRole("link", { name: "1", exact: true }), ["bo"]);
+  await expectLinkOpens(user, main.locator("ol b").last().getByRole("link", { name: "1", exact: true }), ["bo"]);
   expect(user.errors).toEqual([]);
 }, 180_000);
 
@@ -225,20 +229,22 @@ test(
     await api.dashboards.put({ workspace, text: JSON.stringify({ dashboard: "more", cards }), actor: "Ada" });
     const user = await User.with(browser, inject("console"));
     const row = (title: string, name: RegExp) => card(user, title).getByRole("row", { name }).getByRole("link");
-    await user.open(`${here}/analytics/more`);
+    await user.open(`${basePath}/analytics/more`);
     await card(user, "Retention")
       .getByRole("group", { name: /as a curve/ })
       .waitFor();
     await looksRight(user, "revenue-cards");
-    await opens(user, row("Retention", /^Average/).first(), ["ann", "bo", "cy", "di", "ed"]);
-    await opens(user, card(user, "Speed").locator("dl > div", { hasText: "1 h to 3 h" }).getByRole("link"), ["bo"]);
-    await opens(user, row("Channels", /^ads/).first(), ["ann", "cy"]);
-    await opens(user, card(user, "Stages").getByText("In progress:").getByRole("link"), ["di"]);
-    await opens(user, card(user, "Stages").getByText("Dropped off:").getByRole("link"), ["ed"]);
+    await expectLinkOpens(user, row("Retention", /^Average/).first(), ["ann", "bo", "cy", "di", "ed"]);
+    await expectLinkOpens(user, card(user, "Speed").locator("dl > div", { hasText: "1 h to 3 h" }).getByRole("link"), [
+      "bo",
+    ]);
+    await expectLinkOpens(user, row("Channels", /^ads/).first(), ["ann", "cy"]);
+    await expectLinkOpens(user, card(user, "Stages").getByText("In progress:").getByRole("link"), ["di"]);
+    await expectLinkOpens(user, card(user, "Stages").getByText("Dropped off:").getByRole("link"), ["ed"]);
     await user.click(user.button("Edit cards"));
     await user.click(user.button("Edit Retention"));
     await user.page.getByRole("dialog").getByRole("group", { name: "Return event" }).waitFor();
-    await picture(user, "revenue-retention");
+    await saveScreenshot(user, "revenue-retention");
     await fitsPhone(user, "revenue-retention");
     await user.click(user.button("Cancel"));
 
@@ -247,22 +253,22 @@ test(
       .getByRole("row", { name: /Welcome 2 / })
       .waitFor();
     await looksRight(user, "revenue-emails");
-    await opens(user, row("By message", /Welcome/).first(), ["ann", "di"]);
-    await opens(user, card(user, "Sent").getByRole("link"), ["ann", "di"]);
+    await expectLinkOpens(user, row("By message", /Welcome/).first(), ["ann", "di"]);
+    await expectLinkOpens(user, card(user, "Sent").getByRole("link"), ["ann", "di"]);
 
     // With that end hidden, those who have left and those who are still there have the same last step.
-    await user.open(`${here}/paths#stages=shop&hide=left&view=waits`);
+    await user.open(`${basePath}/paths#stages=shop&hide=left&view=waits`);
     const last = user.page.getByRole("row", { name: /^Browsing 1 1 20% 20%$/ }).getByRole("link", { name: "1" });
     await last.first().waitFor();
     await looksRight(user, "revenue-drop-off");
-    await opens(user, last.first(), ["di"]);
-    await opens(user, last.last(), ["ed"]);
+    await expectLinkOpens(user, last.first(), ["di"]);
+    await expectLinkOpens(user, last.last(), ["ed"]);
     await user.click(user.button("Sankey"));
     await user.sees("In progress");
-    await picture(user, "revenue-sankey");
+    await saveScreenshot(user, "revenue-sankey");
     await user.click(user.button("Table"));
-    await opens(user, user.page.getByRole("row", { name: /Browsing in progress/ }).getByRole("link"), ["di"]);
-    await opens(user, user.page.getByRole("row", { name: /Browsing path ends/ }).getByRole("link"), ["ed"]);
+    await expectLinkOpens(user, user.page.getByRole("row", { name: /Browsing in progress/ }).getByRole("link"), ["di"]);
+    await expectLinkOpens(user, user.page.getByRole("row", { name: /Browsing path ends/ }).getByRole("link"), ["ed"]);
     expect(user.errors).toEqual([]);
   },
 );

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import type { User } from "./user";
 
-export async function picture(user: User, name: string) {
+export async function saveScreenshot(user: User, name: string) {
   if (process.env.PICTURES)
     await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
 }
@@ -11,6 +11,6 @@ export async function picture(user: User, name: string) {
 export async function fitsPhone(user: User, name: string) {
   await user.page.setViewportSize({ width: 390, height: 844 });
   await expect.poll(() => user.page.evaluate(() => document.documentElement.scrollWidth), { message: name }).toBe(390);
-  await picture(user, `${name}-phone`);
+  await saveScreenshot(user, `${name}-phone`);
   await user.page.setViewportSize({ width: 1280, height: 800 });
 }

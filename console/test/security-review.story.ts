@@ -13,7 +13,7 @@ import { sharedBrowser } from "./browser";
 import { oneTimeCode } from "./one-time-code";
 import { prepareProxy } from "./proxy";
 import { binary, type Sojourn, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { releaseAllUsers, User } from "./user";
 
 const browser = await sharedBrowser();
 const proxy = await prepareProxy();
@@ -47,7 +47,7 @@ const field = (user: User, label: string) => user.page.getByLabel(label, { exact
 const inDialog = (user: User, name: string) => user.page.getByRole("dialog").getByRole("button", { name, exact: true });
 
 /** Checks accessibility, and saves a screenshot if PICTURES names a folder. */
-async function review(user: User, name: string) {
+async function checkPage(user: User, name: string) {
   if (process.env.PICTURES) await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
   expect(await user.barriers()).toEqual([]);
   await user.page.emulateMedia({ colorScheme: "light" });
@@ -124,7 +124,7 @@ async function connectStripe(kim: User) {
   await kim.link(/^Integrations$/).click();
   await kim.button(/^Connect Stripe/).click();
   await field(kim, "Token").fill("sk_test_first");
-  await review(kim, "connect");
+  await checkPage(kim, "connect");
   await kim.page.getByRole("dialog").getByText("Advanced").click();
   await field(kim, "Base URL").fill(`http://127.0.0.1:${(stripe.address() as AddressInfo).port}`);
   await inDialog(kim, "Connect").click();
@@ -142,7 +142,7 @@ async function connectStripe(kim: User) {
   expect(await deliver(signingSecret)).toBe(503);
   const enterSecret = kim.button("Enter webhook secret…");
   await enterSecret.waitFor();
-  await review(kim, "connected");
+  await checkPage(kim, "connected");
   await enterSecret.click();
   await field(kim, "Value").fill(signingSecret);
   await inDialog(kim, "Save secret").click();
@@ -163,7 +163,7 @@ async function connectStripe(kim: User) {
   await inDialog(kim, "Cancel").click();
   await kim.open("/w/default/settings/secrets");
   await kim.page.getByRole("row", { name: /stripe_token.*kim@example.com.*endpoint stripe/ }).waitFor();
-  await review(kim, "secrets");
+  await checkPage(kim, "secrets");
   expect(await kim.page.content()).not.toContain("confidential");
 
   await logInTerminal(kim, "kim");
@@ -187,7 +187,7 @@ beforeAll(async () => {
   sojourn = await startServing(data, env, "--bootstrap");
   await Promise.all([proxy.start(sojourn.page), once(stripe.listen(0, "127.0.0.1"), "listening")]);
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 afterAll(async () => {
   await Promise.all([proxy.stop(), sojourn.stop()]);
   stripe.close();
@@ -229,7 +229,7 @@ test(
     await row.getByRole("button", { name: "Reset password…" }).waitFor();
     await row.getByRole("button", { name: "Remove…" }).click();
     await kim.page.getByRole("checkbox", { name: /Revoke the tokens that they created/ }).check();
-    await review(kim, "remove");
+    await checkPage(kim, "remove");
     await inDialog(kim, "Remove").click();
     await row.waitFor({ state: "detached" });
 
@@ -250,7 +250,7 @@ test(
       .getByRole("row", { name: /kim@example.com/ })
       .first()
       .waitFor({ state: "detached" });
-    await review(kim, "audit");
+    await checkPage(kim, "audit");
     const trail = await cli("kim", "audit export --all");
     expect(trail).toContain("stripe_webhook_secret");
     expect(trail).not.toMatch(/confidential|former user/);

@@ -18,11 +18,11 @@ import { Workspaces } from "../src/api/workspaces/workspaces";
 import { Linking } from "../src/api/generated/sojourn/v1/linking_pb";
 import { Paths } from "../src/api/generated/sojourn/v1/paths_pb";
 
-export const home = dirname(dirname(fileURLToPath(import.meta.url)));
+export const consoleDirectory = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** SOJOURN_BIN, or what cargo built. */
 export function binary(): string {
-  const built = ["release", "debug"].map((profile) => join(home, "..", "target", profile, "sojourn"));
+  const built = ["release", "debug"].map((profile) => join(consoleDirectory, "..", "target", profile, "sojourn"));
   const found = [process.env.SOJOURN_BIN, ...built].find((path) => path !== undefined && existsSync(path));
   if (found === undefined) throw new Error("no sojourn: build it (cargo build --bin sojourn) or set SOJOURN_BIN");
   return found;
@@ -76,7 +76,7 @@ export function apiOf(url: string): Api {
   };
 }
 
-const ended = (child: ChildProcess) =>
+const waitForExit = (child: ChildProcess) =>
   new Promise<void>((done) => {
     if (child.exitCode !== null || child.signalCode !== null) done();
     else child.once("exit", () => done());
@@ -116,7 +116,7 @@ async function start(command: string[], env: Record<string, string> = {}): Promi
     nodes: [...printed.matchAll(/, process (\d+)/g)].map((match) => Number(match[1])),
     stop: async () => {
       child.kill("SIGINT");
-      await ended(child);
+      await waitForExit(child);
     },
   };
 }

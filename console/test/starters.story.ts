@@ -2,17 +2,17 @@
 import { afterEach, expect, inject, test } from "vitest";
 import { blankCanvas, button, enter, field } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves } from "./user";
-import { run } from "./world";
+import { releaseAllUsers } from "./user";
+import { runId } from "./world";
 
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 test.each(["Webinar", "Abandoned cart", "Customer onboarding", "Loan application", "Property sale"])(
   "%s has no problems, passes its tests and is published",
   async (title) => {
-    const { user, page, publish } = await blankCanvas(`${title.toLowerCase().slice(0, 4)}-starter-${run}`);
+    const { user, page, publish } = await blankCanvas(`${title.toLowerCase().slice(0, 4)}-starter-${runId}`);
     await page
       .getByRole("region", { name: "Starter journeys" })
       .getByRole("button", { name: new RegExp(`^${title}`) })
@@ -26,7 +26,7 @@ test.each(["Webinar", "Abandoned cart", "Customer onboarding", "Loan application
 );
 
 test("a starter keeps the name that was typed, and replaces neither a template nor a journey", async () => {
-  const workspace = `starter-${run}`;
+  const workspace = `starter-${runId}`;
   const own = "Subject: Ours\n\nHello";
   await api.templates.put({ workspace, name: "cart_reminder", text: own, actor: "Ada" });
   const text = "journey: carts\nentry: [{ on: a }]\nstages: [{ stage: one, end: done }]\n";

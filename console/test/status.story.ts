@@ -8,13 +8,13 @@ import { createInterface } from "node:readline";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { enter } from "./canvas";
-import { home, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
+import { consoleDirectory, startServing } from "./server";
+import { releaseAllUsers, User } from "./user";
 import { publish, send } from "./world";
 
 const browser = await sharedBrowser();
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const welcome = `
 journey: hello
@@ -118,7 +118,7 @@ test("a failing email provider needs attention until it accepts mail again", { t
 });
 
 test("an unfinished upgrade is shown, and finished from the Cluster page", async () => {
-  const { api, user } = await serve({ archive: join(home, "../chaos-tests/fixtures/0.1.0+7/data.tar.gz") });
+  const { api, user } = await serve({ archive: join(consoleDirectory, "../chaos-tests/fixtures/0.1.0+7/data.tar.gz") });
   await user.click(user.link("The upgrade is not finished"));
   await user.sees(/^feature level 7/);
   expect(await user.barriers()).toEqual([]);

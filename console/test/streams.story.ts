@@ -6,13 +6,13 @@ import { text } from "node:stream/consumers";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const journey = `
 journey: order
@@ -33,7 +33,7 @@ test("an administrator creates a stream, sees it fail and recover, and rewinds i
   onTestFinished(() => void sink.close());
   await once(sink, "listening");
   const url = `http://127.0.0.1:${(sink.address() as AddressInfo).port}`;
-  const workspace = `streams-${run}`;
+  const workspace = `streams-${runId}`;
   await api.journeys.putEndpoint({ workspace, endpoint: { name: "warehouse", url, backoffMaxMs: 1000 } });
   await publish(api, journey, "story", workspace);
 

@@ -3,8 +3,8 @@ import type { Route } from "playwright-core";
 import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf, startReceiver } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { fail, publish, run, send, workspace } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { seedFailedActions, publish, runId, send, workspace } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -12,7 +12,7 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const email = (who: string) => ({ name: "email", value: `${who}@example.com` });
 
@@ -26,20 +26,20 @@ async function executionOf(who: string, journey = "welcome") {
  * Creates a customer and waits for the two-second timer to move them. Otherwise the page could show the earlier stage,
  * and the server would refuse commands from it.
  */
-async function reminded(who: string) {
+async function createRemindedCustomer(who: string) {
   await send(api, [{ who: `${who}@example.com`, type: "web.signup" }]);
   await expect.poll(async () => (await executionOf(who)).stage, { interval: 200 }).toBe("nudged");
 }
 
 /** Opens Home, where every task starts, and waits for its metrics. */
-async function atHome(options?: Parameters<typeof User.with>[2]) {
+async function openHome(options?: Parameters<typeof User.with>[2]) {
   const user = await User.with(browser, inject("console"), options);
   await user.open("/");
   await user.sees("In progress");
   return user;
 }
 
-async function find(user: User, who: string, name = `${who}@example.com`) {
+async function findCustomer(user: User, who: string, name = `${who}@example.com`) {
   await user.page.getByRole("combobox", { name: "Search" }).waitFor();
   await user.press("/");
   await user.type(`${who}@example.com`);
@@ -60,10 +60,10 @@ describe("a support person", () => {
     await user.page.getByRole("heading", { level: 1, name: "Ada Lovelace" }).waitFor();
   });
 
-  test("finds a customer with two keys, and sees why nothing happens, and all that happened", async () => {
-    const user = await atHome();
+  test("finds a customer with two keys, and sees why they are waiting and their full timeline", async () => {
+    const user = await openHome();
     user.begin();
-    await find(user, "ada", "Ada Lovelace");
+    await findCustomer(user, "ada", "Ada Lovelace");
     expect(user.clicks).toBe(2);
     await user.sees(/Waiting until Shop\.Order\.status is paid/);
     await user.sees("Signed up → Confirmed");
@@ -77,8 +77,8 @@ describe("a support person", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("finds a customer by how an identifier begins, in the search and on a page of its own", async () => {
-    const user = await atHome();
+  test("finds a customer by an identifier's prefix, in the search box and on a separate page", async () => {
+    const user = await openHome();
     await user.page.getByRole("combobox", { name: "Search" }).fill("ada@");
     await user.page.getByRole("option", { name: /ada@example.com.*in 1 journey/ }).waitFor();
     await user.click(user.link("Customers"));
@@ -94,10 +94,10 @@ describe("a support person", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("moves a customer by hand, with a reason, with three clicks", async () => {
-    await reminded(`ines-${run}`);
-    const user = await atHome({ name: "" });
-    await find(user, `ines-${run}`);
+  test("moves a customer manually with three clicks, giving a reason", async () => {
+    await createRemindedCustomer(`ines-${runId}`);
+    const user = await openHome({ name: "" });
+    await findCustomer(user, `ines-${runId}`);
     user.begin();
     await user.click(user.button("Move…"));
     await user.sees("Required: your name, a reason and a stage.");
@@ -108,19 +108,19 @@ describe("a support person", () => {
     expect(await user.barriers()).toEqual([]);
     await user.click(user.button("Move to Confirmed"));
     expect(user.clicks).toBe(3);
-    await user.sees(`ines-${run}@example.com moved to Confirmed`);
+    await user.sees(`ines-${runId}@example.com moved to Confirmed`);
     await user.sees(/Kim/);
-    expect((await executionOf(`ines-${run}`)).stage).toBe("confirmed");
+    expect((await executionOf(`ines-${runId}`)).stage).toBe("confirmed");
     expect(user.errors).toEqual([]);
   });
 
   test("retries a failed action with two clicks", async () => {
-    const own = `retry-${run}`;
+    const own = `retry-${runId}`;
     const receiver = await startReceiver();
-    await fail(api, receiver, ["finn"], own);
+    await seedFailedActions(api, receiver, ["finn"], own);
     const user = await User.with(browser, inject("console"));
     await user.open(`/w/${own}/`);
-    await find(user, "finn");
+    await findCustomer(user, "finn");
     await user.sees("webhook to scoring failed");
     user.begin();
     await user.click(user.button("Retry…"));
@@ -138,7 +138,7 @@ describe("a support person", () => {
   });
 
   test("clears the incident of an execution that has ended, with two clicks", async () => {
-    const own = `clear-${run}`;
+    const own = `clear-${runId}`;
     const note = [
       "journey: note",
       "entry: [{ on: desk.ticket.opened }]",
@@ -152,7 +152,7 @@ describe("a support person", () => {
     await send(api, [{ who, type: "desk.ticket.closed", data: { hours: 0 } }], own);
     const user = await User.with(browser, inject("console"));
     await user.open(`/w/${own}/`);
-    await find(user, "gil");
+    await findCustomer(user, "gil");
     await user.sees(/cannot be computed/);
     user.begin();
     await user.click(user.button("Clear incident…"));
@@ -169,7 +169,7 @@ describe("a support person", () => {
   });
 
   test("retries an action that could not be prepared, once its value is known", async () => {
-    const own = `unrendered-${run}`;
+    const own = `unrendered-${runId}`;
     const note = [
       "journey: note",
       "entry: [{ on: desk.ticket.opened }]",
@@ -193,27 +193,27 @@ describe("a support person", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("holds and resumes; what arrived meanwhile waits", async () => {
-    await reminded(`jo-${run}`);
-    const user = await atHome();
-    await find(user, `jo-${run}`);
+  test("pauses and resumes an execution, whose signals are queued in between", async () => {
+    await createRemindedCustomer(`jo-${runId}`);
+    const user = await openHome();
+    await findCustomer(user, `jo-${runId}`);
     await user.click(user.button("Pause…"));
     await user.type("Fraud is checked");
     await user.click(user.button("Pause record"));
     await user.sees("Paused by Kim: Fraud is checked. Nothing moves until it is resumed.");
-    await send(api, [{ who: `jo-${run}@example.com`, type: "web.email.confirmed" }]);
+    await send(api, [{ who: `jo-${runId}@example.com`, type: "web.email.confirmed" }]);
     await user.sees("1 signal is queued.");
     await user.click(user.button("Resume…"));
     await user.type("No fraud");
     await user.click(user.button("Resume record"));
-    await expect.poll(async () => (await executionOf(`jo-${run}`)).stage, { timeout: 20_000 }).toBe("confirmed");
+    await expect.poll(async () => (await executionOf(`jo-${runId}`)).stage, { timeout: 20_000 }).toBe("confirmed");
     expect(user.errors).toEqual([]);
   });
 
-  test("asks again when no answer came, and it is done once", async () => {
-    await reminded(`kit-${run}`);
-    const user = await atHome();
-    await find(user, `kit-${run}`);
+  test("retries a move after a lost response, and it is applied only once", async () => {
+    await createRemindedCustomer(`kit-${runId}`);
+    const user = await openHome();
+    await findCustomer(user, `kit-${runId}`);
     // The server applies the override, but its response is lost.
     await user.page.route(
       "**/sojourn.v1.Executions/Override",
@@ -229,10 +229,10 @@ describe("a support person", () => {
     await user.click(user.button("Move to Confirmed"));
     await user.sees("The outcome is unknown");
     await user.click(user.button("Try again"));
-    await user.sees(`kit-${run}@example.com moved to Confirmed`);
-    const { visit, stage } = await executionOf(`kit-${run}`);
+    await user.sees(`kit-${runId}@example.com moved to Confirmed`);
+    const { visit, stage } = await executionOf(`kit-${runId}`);
     const visits = (
-      await api.executions.timeline({ execution: { workspace, customer: email(`kit-${run}`), journey: "welcome" } })
+      await api.executions.timeline({ execution: { workspace, customer: email(`kit-${runId}`), journey: "welcome" } })
     ).entries
       .flatMap((entry) => entry.parts.flatMap((part) => part.events))
       .filter((event) => event.what.case === "moved" && event.what.value.to === "confirmed");
@@ -241,7 +241,7 @@ describe("a support person", () => {
   });
 
   test("corrects an attribute, and a journey that waits for it moves on", async () => {
-    const own = `attribute-${run}`;
+    const own = `attribute-${runId}`;
     const text =
       "journey: vip\nentry: [{ on: a.b }]\nstages: [{ stage: new, transitions: [{ to: top, when: customer.points > 100 }] }, { stage: top, end: converted }]";
     await publish(api, text, "Kim", own);
@@ -265,18 +265,18 @@ describe("a support person", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("text of users stays text", async () => {
-    const user = await atHome();
-    await find(user, "<b>eve</b>");
+  test("sees user-supplied markup as plain text", async () => {
+    const user = await openHome();
+    await findCustomer(user, "<b>eve</b>");
     await user.page.getByLabel("Technical detail").check();
     await user.sees("plan set to <img src=x onerror=alert(1)>");
     expect(await user.page.locator("main b:text-is('eve'), main img").count()).toBe(0);
     expect(user.errors).toEqual([]);
   });
 
-  test("sees when a customer is not known, and what to do", async () => {
-    const user = await atHome();
-    await find(user, "nobody");
+  test("gets advice when a customer is not found", async () => {
+    const user = await openHome();
+    await findCustomer(user, "nobody");
     await user.sees("Customer email=nobody@example.com not found");
     expect(await user.barriers()).toEqual([]);
   });

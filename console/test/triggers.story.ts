@@ -3,22 +3,22 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, test } from "vitest";
 import { Workspaces } from "../src/api/generated/sojourn/v1/workspaces_pb";
-import { plain } from "../src/document";
+import { parsePlainValue } from "../src/document";
 import { blankCanvas, button, choose, enter } from "./canvas";
 import { apiOf } from "./server";
-import { everybodyLeaves } from "./user";
-import { run, send } from "./world";
+import { releaseAllUsers } from "./user";
+import { runId, send } from "./world";
 
 const api = apiOf(inject("server"));
 const workspaces = createClient(Workspaces, createGrpcWebTransport({ baseUrl: inject("server") }));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
 const draftOf = (workspace: string, journey: string) =>
-  expect.poll(async () => plain((await api.journeys.getDraft({ workspace, journey })).draft?.text ?? ""));
+  expect.poll(async () => parsePlainValue((await api.journeys.getDraft({ workspace, journey })).draft?.text ?? ""));
 
 test("a duplicated stage waits for its own task, and a date is picked in the workspace's time zone", async () => {
-  const workspace = `tasks-${run}`;
+  const workspace = `tasks-${runId}`;
   await workspaces.create({ workspace, settings: { timeZone: "Europe/Berlin" } });
   const { user, page, panel, card, block, select } = await blankCanvas(workspace);
   await block("Stage").click();
@@ -51,7 +51,7 @@ test("a duplicated stage waits for its own task, and a date is picked in the wor
 });
 
 test("Test starts now and says why an entry is refused; Otherwise takes a customer without the value", async () => {
-  const workspace = `otherwise-${run}`;
+  const workspace = `otherwise-${runId}`;
   const { user, page, panel, card, tests, block } = await blankCanvas(workspace);
   await enter(panel, "Signal", "joined");
   await panel.getByText("More options").first().click();
@@ -79,7 +79,7 @@ test("Test starts now and says why an entry is refused; Otherwise takes a custom
 });
 
 test("a task that a newer one has replaced is flagged, and completing it moves nobody", async () => {
-  const workspace = `outdated-${run}`;
+  const workspace = `outdated-${runId}`;
   const text = `journey: loan
 entry: [{ on: applied }]
 stages:

@@ -19,16 +19,16 @@ interface Options {
 }
 
 /** The rules of axe for each theme. The themes differ in colours only. */
-const rules = {
+const axeRules = {
   light: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"],
   dark: ["color-contrast", "link-in-text-block"],
 };
 
-const open = new Set<User>();
+const activeUsers = new Set<User>();
 
 /** Releases all users after a test. A failed test may still be clicking, so its tabs are closed instead of reused. */
-export async function everybodyLeaves({ task }: TestContext) {
-  await Promise.all([...open].map((user) => (task.result?.state === "pass" ? user.handOver() : user.leave())));
+export async function releaseAllUsers({ task }: TestContext) {
+  await Promise.all([...activeUsers].map((user) => (task.result?.state === "pass" ? user.handOver() : user.leave())));
 }
 
 /** Runs in each page before its scripts: a new user finds nothing stored but their name. */
@@ -56,7 +56,7 @@ export class User {
     await page.setViewportSize({ width, height });
     await page.emulateMedia({ colorScheme: dark ? "dark" : "light" });
     const user = new User(page, await page.addInitScript(resetStorage, { id: randomUUID(), name }), base);
-    open.add(user);
+    activeUsers.add(user);
     page.on("console", (message) => {
       if (message.type() === "error" || message.type() === "warning") user.errors.push(message.text());
     });
@@ -128,20 +128,20 @@ export class User {
           id,
           nodes: nodes.slice(0, 3).map((node) => `${node.target.join(" ")} ${node.failureSummary}`),
         }));
-      }, rules[colorScheme]);
+      }, axeRules[colorScheme]);
       found.push(...results.map(({ id, nodes }) => `${colorScheme}: ${id}: ${nodes.join(" | ")}`));
     }
     return found;
   }
 
   leave() {
-    open.delete(this);
+    activeUsers.delete(this);
     return this.page.close();
   }
 
   /** Returns the tab for the next test to reuse. */
   async handOver() {
-    open.delete(this);
+    activeUsers.delete(this);
     await this.initScript.dispose();
     await returnTab(this.page);
   }

@@ -2,8 +2,8 @@
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { publish, run, send } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { publish, runId, send } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -11,9 +11,9 @@ let api: Api;
 beforeAll(() => {
   api = apiOf(inject("server"));
 });
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const look = `
+const creditJourney = `
 journey: credit
 entry: [{ on: loan.asked }]
 stages:
@@ -28,9 +28,9 @@ stages:
   - { stage: declined, end: lost }
 `;
 
-test("somebody takes a task and answers it, and the customer moves on", async () => {
-  const space = `work-${run}`;
-  await publish(api, look, "Kim", space);
+test("a user claims and completes a task, and the customer moves on", async () => {
+  const space = `work-${runId}`;
+  await publish(api, creditJourney, "Kim", space);
   const asked = (name: string, due: string) =>
     send(
       api,
@@ -72,7 +72,7 @@ test("somebody takes a task and answers it, and the customer moves on", async ()
   await rows.first().getByText("Journey ended as lost").waitFor();
 });
 
-const sale = `
+const saleJourney = `
 journey: sale
 entry: [{ on: demo.asked }]
 stages:
@@ -89,8 +89,8 @@ stages:
 `;
 
 test("a task's outcomes are the only choices, and its notes reach the timeline", async () => {
-  const space = `outcomes-${run}`;
-  await publish(api, sale, "Kim", space);
+  const space = `outcomes-${runId}`;
+  await publish(api, saleJourney, "Kim", space);
   await send(api, [{ who: "ann@example.com", type: "demo.asked" }], space);
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/tasks`);
@@ -114,8 +114,8 @@ test("a task's outcomes are the only choices, and its notes reach the timeline",
   expect(user.errors).toEqual([]);
 });
 
-test("somebody makes a hook for an application, and sees what became of what it sent", async () => {
-  const space = `hook-${run}`;
+test("a user creates a hook for an application, and sees the results of its deliveries", async () => {
+  const space = `hook-${runId}`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/signals`);
   await user.click(user.link("Incoming webhooks"));

@@ -10,16 +10,16 @@ import { afterEach, expect, inject, onTestFinished, test } from "vitest";
 import { Workspaces } from "../src/api/workspaces/workspaces";
 import { sharedBrowser } from "./browser";
 import { apiOf, binary, startServing } from "./server";
-import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { releaseAllUsers, User } from "./user";
+import { runId } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
 const workspaces = createClient(Workspaces, createGrpcWebTransport({ baseUrl: inject("server") }));
 
-afterEach(everybodyLeaves);
+afterEach(releaseAllUsers);
 
-const trial = `
+const trialJourney = `
 journey: trial
 entry: [{ on: trial.started }]
 stages:
@@ -31,22 +31,22 @@ stages:
 const pathOf = (user: User) => new URL(user.page.url()).pathname;
 
 test("the switcher creates a workspace, stays on the same page and remembers the choice", async () => {
-  const [north, south] = [`north-${run}`, `south-${run}`];
-  await workspaces.create({ workspace: north, settings: { title: `North <b>${run}</b>` } });
-  await api.journeys.publish({ workspace: north, text: trial });
+  const [north, south] = [`north-${runId}`, `south-${runId}`];
+  await workspaces.create({ workspace: north, settings: { title: `North <b>${runId}</b>` } });
+  await api.journeys.publish({ workspace: north, text: trialJourney });
   const user = await User.with(browser, inject("console"));
   await user.open("/");
   await user.click(user.button("Workspace: default"));
   await user.click(user.button("New workspace"));
-  await user.page.getByLabel("Title").fill(`South ${run}`);
+  await user.page.getByLabel("Title").fill(`South ${runId}`);
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Create workspace"));
   await expect.poll(() => pathOf(user)).toBe(`/w/${south}/`);
 
   await user.click(user.page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Journeys" }));
-  await user.click(user.button(`Workspace: South ${run}`));
+  await user.click(user.button(`Workspace: South ${runId}`));
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button(`North <b>${run}</b>`));
+  await user.click(user.button(`North <b>${runId}</b>`));
   await user.link("trial").first().waitFor();
   expect(pathOf(user)).toBe(`/w/${north}/journeys`);
 
@@ -59,7 +59,7 @@ test("the switcher creates a workspace, stays on the same page and remembers the
 });
 
 test("an administrator edits company details, then deletes and restores the workspace", async () => {
-  const workspace = `company-${run}`;
+  const workspace = `company-${runId}`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${workspace}/settings/company`);
   await user.page.getByLabel("Title").fill("Acme");
@@ -90,8 +90,8 @@ test("an administrator edits company details, then deletes and restores the work
 });
 
 test("a quota warns at 80% and shows when it is reached", async () => {
-  const workspace = `quota-${run}`;
-  await api.journeys.publish({ workspace, text: trial });
+  const workspace = `quota-${runId}`;
+  await api.journeys.publish({ workspace, text: trialJourney });
   // It is about noon there, so the day does not end during the test.
   const offset = new Date().getUTCHours() - 12;
   await workspaces.update({ workspace, settings: { timeZone: `Etc/GMT${offset < 0 ? "" : "+"}${offset}` } });

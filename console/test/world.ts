@@ -1,14 +1,14 @@
 // The fixed journeys and customers that tests and screenshots use.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Api, home, type Receiver } from "./server";
+import { type Api, consoleDirectory, type Receiver } from "./server";
 
 export const workspace = "default";
 
-const example = (path: string) => readFileSync(join(home, "..", "examples", path), "utf8");
+const example = (path: string) => readFileSync(join(consoleDirectory, "..", "examples", path), "utf8");
 
 /** A journey whose action fails permanently while the webhook receiver returns errors. */
-const score = `
+const scoreJourney = `
 journey: score
 title: Credit score
 entry:
@@ -40,21 +40,21 @@ export interface Step {
 }
 
 /** Unique to each run, so that tests can be repeated against the same server. */
-export const run = Date.now().toString(36);
+export const runId = Date.now().toString(36);
 
-let sent = 0;
+let sentCount = 0;
 /** Signals per call, few enough that a busy machine responds within the deadline. */
-const batch = 250;
+const SIGNALS_PER_CALL = 250;
 
 export async function send(api: Api, steps: readonly Step[], space = workspace) {
   const now = Date.now();
-  for (let at = 0; at < steps.length; at += batch) {
+  for (let at = 0; at < steps.length; at += SIGNALS_PER_CALL) {
     const signals = steps
-      .slice(at, at + batch)
+      .slice(at, at + SIGNALS_PER_CALL)
       .map(({ who, type, data = {}, attributes, source = "web", ago = 0, by = "email" }) => {
-        sent += 1;
+        sentCount += 1;
         return {
-          id: `${run}-${sent}`,
+          id: `${runId}-${sentCount}`,
           source,
           type,
           time: BigInt(Math.round(now - ago * 86_400_000)) * 1_000n,
@@ -96,7 +96,7 @@ const people: Step[] = [
 ];
 
 /** Generates `count` customers. Each one's index decides how far they get. */
-function crowd(count: number): Step[] {
+function generateCustomers(count: number): Step[] {
   return Array.from({ length: count }, (_, at) => {
     const who = `customer${String(at).padStart(5, "0")}@example.com`;
     const ago = 1 + ((at * 7) % 280) / 10;
@@ -139,13 +139,13 @@ function applications(count: number): Step[] {
   }).flat();
 }
 
-export interface Size {
+export interface SeedSize {
   crowd: number;
   applications: number;
 }
 
 /** Polls until `holds` returns true, for up to two minutes. */
-async function until(what: string, holds: () => Promise<boolean>) {
+async function waitUntil(what: string, holds: () => Promise<boolean>) {
   const end = Date.now() + 120_000;
   while (!(await holds())) {
     if (Date.now() > end) throw new Error(`${what}: not within two minutes`);
@@ -156,15 +156,15 @@ async function until(what: string, holds: () => Promise<boolean>) {
 }
 
 /** Creates customers in `score` whose action has failed permanently, then makes `receiver` succeed again. */
-export async function fail(api: Api, receiver: Receiver, names: readonly string[], space = workspace) {
+export async function seedFailedActions(api: Api, receiver: Receiver, names: readonly string[], space = workspace) {
   const patience = { attempts: 2, backoffFirstMs: 50, backoffMaxMs: 100, timeoutMs: 2_000, breakerFailures: 1_000 };
   const endpoint = { name: "scoring", url: receiver.url, ...patience };
   await api.journeys.putEndpoint({ workspace: space, endpoint, actor: "Kim" });
-  await publish(api, score, "Kim", space);
+  await publish(api, scoreJourney, "Kim", space);
   receiver.works = false;
   const filed = names.map((name) => ({ who: `${name}@example.com`, type: "loans.request.filed", source: "loans" }));
   await send(api, filed, space);
-  await until("the actions that fail", async () => {
+  await waitUntil("the actions that fail", async () => {
     const { executions } = await api.executions.list({ workspace: space, journey: "score", incident: true });
     return executions.length === names.length;
   });
@@ -172,15 +172,15 @@ export async function fail(api: Api, receiver: Receiver, names: readonly string[
 }
 
 /** Seeds a server with the sample journeys and customers. */
-export async function seed(api: Api, receiver: Receiver, size: Size) {
+export async function seed(api: Api, receiver: Receiver, size: SeedSize) {
   receiver.works = true;
   await api.journeys.putEndpoint({ workspace, endpoint: { name: "scoring", url: receiver.url }, actor: "Kim" });
   await publish(api, example("welcome/journey.yaml"), "Ada");
   await publish(api, example("colour/journey.yaml"), "Kim", workspace, example("colour/colour.test.yaml"));
-  await send(api, [...people, ...crowd(size.crowd), ...applications(size.applications)]);
-  await until("webhooks", async () => {
+  await send(api, [...people, ...generateCustomers(size.crowd), ...applications(size.applications)]);
+  await waitUntil("webhooks", async () => {
     const { states } = await api.journeys.listEndpoints({ workspace });
     return states.every((state) => state.running + state.waiting === 0n);
   });
-  await fail(api, receiver, ["finn", "gro", "hal"]);
+  await seedFailedActions(api, receiver, ["finn", "gro", "hal"]);
 }

@@ -3,10 +3,10 @@ import { useEffect, useState } from "react";
 import style from "./announce.module.css";
 import { Icon } from "./icon";
 
-const event = "sojourn:announce";
+const ANNOUNCE_EVENT = "sojourn:announce";
 
 export function announce(text: string) {
-  window.dispatchEvent(new CustomEvent(event, { detail: text }));
+  window.dispatchEvent(new CustomEvent(ANNOUNCE_EVENT, { detail: text }));
 }
 
 export function Announcer() {
@@ -18,10 +18,10 @@ export function Announcer() {
       setText((announced as CustomEvent<string>).detail);
       timer = setTimeout(() => setText(""), 6_000);
     };
-    window.addEventListener(event, say);
+    window.addEventListener(ANNOUNCE_EVENT, say);
     return () => {
       clearTimeout(timer);
-      window.removeEventListener(event, say);
+      window.removeEventListener(ANNOUNCE_EVENT, say);
     };
   }, []);
   return (

@@ -2,20 +2,20 @@
 // safely.
 import { type ReactNode, useRef, useState } from "react";
 import { newId } from "../format/ids";
-import { many } from "../format/numbers";
-import { Failed, type ApiError } from "../format/api-error";
+import { pluralise } from "../format/numbers";
+import { OperationError, type ApiError } from "../format/api-error";
 import style from "./batch.module.css";
 
 /** The most records that can be processed at once. Each takes one call. */
 export const batchLimit = 100;
 
-interface Result {
+interface ItemFailure {
   label: string;
   error: ApiError;
 }
 
 export interface Batch {
-  /** Processes the records that have not succeeded yet. Rejects with `Failed` if any of them fails. */
+  /** Processes the records that have not succeeded yet. Rejects with `OperationError` if any of them fails. */
   act: () => Promise<void>;
   /** The failed records with their errors. */
   results: ReactNode;
@@ -30,9 +30,9 @@ interface Item<T> {
 export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string) => Promise<unknown>): Batch {
   const ids = useRef(new Map<string, string>());
   const done = useRef(new Set<string>());
-  const [failed, setFailed] = useState<Result[]>([]);
+  const [failed, setFailed] = useState<ItemFailure[]>([]);
   const act = async () => {
-    const results: Result[] = [];
+    const results: ItemFailure[] = [];
     for (const { item, key, label } of items) {
       if (done.current.has(key)) continue;
       const id = ids.current.get(key) ?? newId();
@@ -41,7 +41,7 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
         await run(item, id);
         done.current.add(key);
       } catch (thrown) {
-        if (!(thrown instanceof Failed)) throw thrown;
+        if (!(thrown instanceof OperationError)) throw thrown;
         results.push({ label, error: thrown.apiError });
         // Retry a refused request under a new ID. If the outcome is unknown, keep the ID so that it is not applied
         // twice.
@@ -50,12 +50,12 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
     }
     const first = results[0]?.error;
     if (!first) return;
-    if (items.length === 1) throw new Failed(first);
+    if (items.length === 1) throw new OperationError(first);
     setFailed(results);
-    throw new Failed({
+    throw new OperationError({
       ...first,
       title: `${results.length} of ${items.length} failed`,
-      advice: `${many(items.length - results.length, "item")} succeeded and won't be repeated. Try again for the rest.`,
+      advice: `${pluralise(items.length - results.length, "item")} succeeded and won't be repeated. Try again for the rest.`,
       detail: undefined,
       unknown: results.some(({ error }) => error.unknown),
     });

@@ -3,19 +3,19 @@ import { useCan } from "../routing/access";
 import style from "./button.module.css";
 import { Icon, type IconName } from "./icon";
 
-interface Look {
+interface ButtonAppearance {
   look?: "plain" | "primary" | "danger" | "quiet";
   small?: boolean;
 }
 
-export function buttonClass({ look = "plain", small }: Look = {}) {
+export function buttonClass({ look = "plain", small }: ButtonAppearance = {}) {
   return [style.button, look !== "plain" && style[look], small && style.small].filter(Boolean).join(" ");
 }
 
-export const iconButtonClass = (look: Look) => `${buttonClass(look)} ${style.icon}`;
+export const iconButtonClass = (look: ButtonAppearance) => `${buttonClass(look)} ${style.icon}`;
 
 type ButtonProps = ButtonHTMLAttributes<HTMLButtonElement> &
-  Look & {
+  ButtonAppearance & {
     ref?: Ref<HTMLButtonElement>;
     /** The button is left out unless the user has this permission. */
     needs?: string;

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import style from "./chip.module.css";
 import { Icon } from "./icon";
-import { Spoken } from "./text";
+import { ScreenReaderText } from "./text";
 
 /** A removable filter. `description` names it in the accessible label of the remove button. */
 export const Chip = ({
@@ -18,7 +18,7 @@ export const Chip = ({
     {remove && (
       <button type="button" onClick={remove}>
         <Icon name="close" size={12} />
-        <Spoken>Remove {description}</Spoken>
+        <ScreenReaderText>Remove {description}</ScreenReaderText>
       </button>
     )}
   </span>

@@ -1,5 +1,5 @@
 // Shows which columns of a file are read as consent, and takes the user's answers in the form of `--consent`.
-import { sentence } from "../format/states";
+import { toSentence } from "../format/states";
 import { SelectField } from "./field";
 import { Notice } from "./notice";
 import style from "./consent-columns.module.css";
@@ -67,7 +67,7 @@ export function ConsentColumns({ columns, answers, set }: Props) {
           // oxlint-disable-next-line react/no-array-index-key -- a file can repeat a heading
           <div key={index} className={style.columns}>
             {question !== "" && (
-              <Notice tone="warn">{sentence(question)} Choose below how to read the column or its values.</Notice>
+              <Notice tone="warn">{toSentence(question)} Choose below how to read the column or its values.</Notice>
             )}
             <div className={style.fields}>
               {field(name, `How to read “${name}”`, "Detect automatically", columnMeanings)}

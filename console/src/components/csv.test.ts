@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { csvOf } from "./csv";
 
-test("cells are read back as they were, and no text becomes a formula", () => {
+test("CSV cells keep their values, and text never becomes a formula", () => {
   const rows = [
     ["Path", "Customers"],
     ['a "b", c', 3],

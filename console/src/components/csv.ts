@@ -3,14 +3,14 @@
 export type Cell = string | number | Date | undefined;
 
 /** Keeps a spreadsheet from running a text as a formula. */
-type Escape = (text: string) => string;
+type FormulaEscape = (text: string) => string;
 
-const withApostrophe: Escape = (text) => `'${text}`;
+const withApostrophe: FormulaEscape = (text) => `'${text}`;
 
 /** `="text"`, as the command line writes it. Imports restore the original. */
-export const asTextFormula: Escape = (text) => `="${text.replaceAll('"', '""')}"`;
+export const asTextFormula: FormulaEscape = (text) => `="${text.replaceAll('"', '""')}"`;
 
-function written(cell: Cell, escape: Escape): string {
+function formatCell(cell: Cell, escape: FormulaEscape): string {
   if (cell === undefined) return "";
   if (typeof cell === "number") return String(cell);
   if (cell instanceof Date) return cell.toISOString();
@@ -19,10 +19,10 @@ function written(cell: Cell, escape: Escape): string {
 }
 
 export const csvOf = (rows: readonly (readonly Cell[])[], escape = withApostrophe): string =>
-  rows.map((row) => `${row.map((cell) => written(cell, escape)).join(",")}\r\n`).join("");
+  rows.map((row) => `${row.map((cell) => formatCell(cell, escape)).join(",")}\r\n`).join("");
 
 /** Saves a CSV file, with a byte order mark so that Excel reads it as UTF-8. */
-export const save = (name: string, text: string) =>
+export const saveCsv = (name: string, text: string) =>
   download(`${name}.csv`, new Blob(["\ufeff", text], { type: "text/csv;charset=utf-8" }));
 
 export function download(name: string, content: Blob) {

@@ -1,6 +1,6 @@
 // A native dialog: it keeps the focus inside, Escape closes it, and the focus goes back to where it was.
 import { type ComponentProps, type ReactNode, useEffect, useId, useRef } from "react";
-import { list } from "../format/numbers";
+import { formatList } from "../format/numbers";
 import { announce } from "./announce";
 import { Button, IconButton } from "./button";
 import style from "./dialog.module.css";
@@ -70,7 +70,7 @@ interface DecisionProps {
   /** The required inputs that are still missing. */
   needs?: readonly string[];
   close: () => void;
-  /** Makes the change. Must be safe to repeat after an unknown outcome. Rejects with `Failed`. */
+  /** Makes the change. Must be safe to repeat after an unknown outcome. Rejects with `OperationError`. */
   act: () => Promise<unknown>;
   /** Announced once it is done. */
   done: string;
@@ -78,7 +78,7 @@ interface DecisionProps {
 }
 
 /** A dialog that confirms a change, makes it, and shows the error if it fails. */
-export function Decision({
+export function ConfirmDialog({
   title,
   verb,
   danger,
@@ -101,7 +101,7 @@ export function Decision({
         onSubmit={submit}
         buttons={
           <>
-            {needs.length > 0 && <p className={style.needs}>Required: {list(needs)}.</p>}
+            {needs.length > 0 && <p className={style.needs}>Required: {formatList(needs)}.</p>}
             <Button onClick={close}>{error?.unknown ? "Close" : "Cancel"}</Button>
             <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
               {busy ? "Working…" : error?.unknown ? "Try again" : verb}

@@ -1,7 +1,7 @@
 import { type ComponentProps, type ReactNode, useId } from "react";
 import style from "./field.module.css";
 
-interface Labelled {
+interface LabelProps {
   label: string;
   hint?: ReactNode;
   /** A validation error, shown in place of the hint. */
@@ -10,7 +10,7 @@ interface Labelled {
 
 type ControlProps = Pick<ComponentProps<"input">, "id" | "aria-describedby" | "aria-invalid">;
 
-function Field({ label, hint, error, children }: Labelled & { children: (control: ControlProps) => ReactNode }) {
+function Field({ label, hint, error, children }: LabelProps & { children: (control: ControlProps) => ReactNode }) {
   const id = useId();
   return (
     <div className={style.field}>
@@ -45,7 +45,7 @@ export function TextField({
   error,
   code,
   ...others
-}: Labelled & { code?: boolean } & ComponentProps<"input">) {
+}: LabelProps & { code?: boolean } & ComponentProps<"input">) {
   return (
     <Field label={label} hint={hint} error={error}>
       {(control) => (
@@ -61,7 +61,7 @@ export function TextArea({
   error,
   code,
   ...others
-}: Labelled & { code?: boolean } & ComponentProps<"textarea">) {
+}: LabelProps & { code?: boolean } & ComponentProps<"textarea">) {
   return (
     <Field label={label} hint={hint} error={error}>
       {(control) => <textarea spellCheck={false} {...others} {...control} className={inputClass(code)} />}
@@ -69,7 +69,7 @@ export function TextArea({
   );
 }
 
-export function SelectField({ label, hint, error, ...others }: Labelled & ComponentProps<"select">) {
+export function SelectField({ label, hint, error, ...others }: LabelProps & ComponentProps<"select">) {
   return (
     <Field label={label} hint={hint} error={error}>
       {(control) => <select {...others} {...control} className={inputClass()} />}
@@ -93,7 +93,7 @@ export function SearchField({ label, value, set }: { label: string; value: strin
   );
 }
 
-export function Check({ label, hint, ...others }: { label: ReactNode; hint?: ReactNode } & ComponentProps<"input">) {
+export function Checkbox({ label, hint, ...others }: { label: ReactNode; hint?: ReactNode } & ComponentProps<"input">) {
   return (
     <label className={style.check}>
       <input type="checkbox" {...others} />
@@ -106,7 +106,7 @@ export function Check({ label, hint, ...others }: { label: ReactNode; hint?: Rea
 }
 
 /** A single choice among a few options, which are all visible. */
-export function Choice<T extends string>({
+export function ChoiceGroup<T extends string>({
   label,
   value,
   options,

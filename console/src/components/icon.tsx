@@ -1,5 +1,5 @@
 // Line icons with a uniform stroke width. They are decorative, so each needs a text label.
-const shapes = {
+const iconPaths = {
   home: "M2.5 7.5 8 3l5.5 4.5V13a.5.5 0 0 1-.5.5H9.8V10H6.2v3.5H3a.5.5 0 0 1-.5-.5z",
   paths: "M2 8h3.2c2.6 0 2.4-4 5-4H14M5.2 8c2.6 0 2.4 4 5 4H14M12 2l2 2-2 2M12 10l2 2-2 2",
   figures: "M2.5 13.5h11M4.5 11V8M8 11V3M11.5 11V5.5",
@@ -61,7 +61,7 @@ const shapes = {
   code: "M5.5 4.5 2 8l3.5 3.5M10.5 4.5 14 8l-3.5 3.5",
 } as const;
 
-export type IconName = keyof typeof shapes;
+export type IconName = keyof typeof iconPaths;
 
 export function Icon({ name, size = 16 }: { name: IconName; size?: number }) {
   const heavy = name === "more" || name === "dot";
@@ -78,7 +78,7 @@ export function Icon({ name, size = 16 }: { name: IconName; size?: number }) {
       aria-hidden="true"
       focusable="false"
     >
-      <path d={shapes[name]} />
+      <path d={iconPaths[name]} />
     </svg>
   );
 }

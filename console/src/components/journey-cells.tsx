@@ -1,13 +1,13 @@
 // Table cells that summarise a journey: where its customers are, its recent entries and its conversion rate.
 import { Link, type Route } from "../routing";
 import { SegmentBar, Sparkline } from "./chart/small";
-import { many, number, percent } from "../format/numbers";
+import { pluralise, formatNumber, formatPercent } from "../format/numbers";
 import { titleOf } from "../format/states";
 import style from "./journey-cells.module.css";
-import { Quiet, Spoken } from "./text";
+import { MutedText, ScreenReaderText } from "./text";
 
 /** The number of stages that are named under the bar. One more is named if it is the only other one. */
-const named = 2;
+const MAX_NAMED_STAGES = 2;
 
 interface StagesProps {
   journey: string;
@@ -26,26 +26,26 @@ export function StageBar({ journey, stages }: StagesProps) {
       colour: `color-mix(in srgb, var(--in-progress) ${35 + (65 * (at + 1)) / all.length}%, var(--surface))`,
     }));
   const fullest = occupied.toSorted((a, b) => b.value - a.value);
-  const others = fullest.length > named + 1 ? fullest.slice(named) : [];
+  const others = fullest.length > MAX_NAMED_STAGES + 1 ? fullest.slice(MAX_NAMED_STAGES) : [];
   const records = (stage: string[]): Route => ({
     page: "executions",
     filter: { journey: [journey], stage, status: ["active", "held"] },
   });
   return (
     <span className={style.cell}>
-      <SegmentBar segments={occupied.map((one) => ({ ...one, title: `${one.name}: ${number(one.value)}` }))}>
+      <SegmentBar segments={occupied.map((one) => ({ ...one, title: `${one.name}: ${formatNumber(one.value)}` }))}>
         <span className={style.stages}>
           {occupied
             .filter((one) => !others.includes(one))
             .map(({ key, name, value, colour }) => (
               <Link key={key} to={records([key])}>
                 <i style={{ background: colour }} />
-                {name} <b>{number(value)}</b>
+                {name} <b>{formatNumber(value)}</b>
               </Link>
             ))}
           {others.length > 0 && (
             <Link to={records(others.map(({ key }) => key))}>
-              Other stages <b>{number(others.reduce((sum, { value }) => sum + value, 0))}</b>
+              Other stages <b>{formatNumber(others.reduce((sum, { value }) => sum + value, 0))}</b>
             </Link>
           )}
           {occupied.length === 0 && "No one in progress"}
@@ -57,20 +57,20 @@ export function StageBar({ journey, stages }: StagesProps) {
 
 /** `entries` has one value for each day. */
 export function EntryTrend({ entries }: { entries: readonly number[] }) {
-  const label = `Entries per day over ${many(entries.length, "day")}, at most ${number(Math.max(0, ...entries))}`;
+  const label = `Entries per day over ${pluralise(entries.length, "day")}, at most ${formatNumber(Math.max(0, ...entries))}`;
   return <Sparkline values={entries} label={label} />;
 }
 
 /** Reads as "33% (1 of 3)". */
 export function ConversionRate({ converted, entered }: { converted: bigint; entered: bigint }) {
-  if (entered === 0n) return <Quiet>–</Quiet>;
+  if (entered === 0n) return <MutedText>–</MutedText>;
   return (
     <span className={style.rate}>
-      <b data-converted={converted > 0n}>{percent(converted, entered)}</b>{" "}
+      <b data-converted={converted > 0n}>{formatPercent(converted, entered)}</b>{" "}
       <small>
-        <Spoken>(</Spoken>
-        {number(converted)} of {number(entered)}
-        <Spoken>)</Spoken>
+        <ScreenReaderText>(</ScreenReaderText>
+        {formatNumber(converted)} of {formatNumber(entered)}
+        <ScreenReaderText>)</ScreenReaderText>
       </small>
     </span>
   );

@@ -1,5 +1,5 @@
 // When an application last called a hook. Nodes keep this in memory, so a restart forgets it.
-import { Quiet, Tag, Time } from "./text";
+import { MutedText, Tag, Time } from "./text";
 
 interface Activity {
   lastDeliveryAt?: bigint;
@@ -8,7 +8,7 @@ interface Activity {
 
 export function LastDelivery({ activity }: { activity: Activity | undefined }) {
   const at = activity?.lastDeliveryAt;
-  if (at === undefined) return <Quiet>None since the last restart</Quiet>;
+  if (at === undefined) return <MutedText>None since the last restart</MutedText>;
   const failed = activity?.lastFailureAt === at;
   return (
     <Tag tone={failed ? "bad" : "good"} icon={failed ? "warning" : "check"}>

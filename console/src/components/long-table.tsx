@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { Row, type TableProps } from "./table";
 import style from "./table.module.css";
 
-export default function LongBody<T>({ columns, rows, keyOf, chosen, end }: TableProps<T>) {
+export default function VirtualisedBody<T>({ columns, rows, keyOf, chosen, end }: TableProps<T>) {
   const body = useRef<HTMLTableSectionElement>(null);
   const [top, setTop] = useState(0);
   useLayoutEffect(() => {

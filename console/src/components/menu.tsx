@@ -1,6 +1,6 @@
 // Menus and pickers for toolbars and table rows. Forms use native selects (`SelectField`).
 import { type ReactNode, useEffect, useSyncExternalStore } from "react";
-import { needsOf, type Route, usePermissions } from "../routing";
+import { requiredPermission, type Route, usePermissions } from "../routing";
 import { buttonClass, iconButtonClass } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./menu.module.css";
@@ -67,7 +67,9 @@ interface MenuProps {
 export function Menu({ label, items, icon, small, look, children }: MenuProps) {
   const loaded = usePopups();
   const can = usePermissions();
-  const allowed = items.filter((item): item is MenuItem => !!item && can(item.needs ?? (item.to && needsOf(item.to))));
+  const allowed = items.filter(
+    (item): item is MenuItem => !!item && can(item.needs ?? (item.to && requiredPermission(item.to))),
+  );
   if (allowed.length === 0) return null;
   const trigger = {
     "aria-label": label,

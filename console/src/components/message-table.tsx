@@ -1,7 +1,7 @@
 // A page of message records, with what happened to each.
 import type { Identifier } from "../routing";
 import { titleOf } from "../format/states";
-import { type Column, Empty, Pager, Quiet, Table, Tag, Time, type usePager } from ".";
+import { type Column, EmptyState, Pager, MutedText, Table, Tag, Time, type usePager } from ".";
 import type { Tone } from "./text";
 
 const tones: Record<string, Tone> = { Waiting: "held", Sent: "good", Failed: "bad", Bounced: "bad" };
@@ -19,16 +19,17 @@ interface Message extends Partial<Record<`${"sent" | (typeof reactions)[number]}
 const Result = ({ message }: { message: Message }) => (
   <span>
     <Tag tone={tones[message.result] ?? "quiet"}>{message.result}</Tag>{" "}
-    {titleOf(reactions.filter((name) => message[`${name}At`] !== undefined).join(", "))} <Quiet>{message.reason}</Quiet>
+    {titleOf(reactions.filter((name) => message[`${name}At`] !== undefined).join(", "))}{" "}
+    <MutedText>{message.reason}</MutedText>
   </span>
 );
 
-const common: Column<Message>[] = [
+const commonColumns: Column<Message>[] = [
   { key: "result", title: "Result", render: (message) => <Result message={message} /> },
   { key: "time", title: "Time", render: (message) => <Time at={message.sentAt ?? message.createdAt} /> },
 ];
 
-const keyOf = ({ id, execution, customer }: Message) => id || execution || `${customer?.name}=${customer?.value}`;
+const messageKey = ({ id, execution, customer }: Message) => id || execution || `${customer?.name}=${customer?.value}`;
 
 interface Props<T> {
   page: { items: T[]; from: string; next: string };
@@ -39,10 +40,10 @@ interface Props<T> {
 }
 
 export function MessageTable<T extends Message>({ page: { items, from, next }, pager, caption, columns }: Props<T>) {
-  if (items.length === 0 && from === "") return <Empty title="No matches">No message has this result.</Empty>;
+  if (items.length === 0 && from === "") return <EmptyState title="No matches">No message has this result.</EmptyState>;
   return (
     <>
-      <Table<T> caption={caption} columns={[...columns, ...common]} rows={items} keyOf={keyOf} />
+      <Table<T> caption={caption} columns={[...columns, ...commonColumns]} rows={items} keyOf={messageKey} />
       <Pager pager={pager} next={next} loading={from !== pager.token} />
     </>
   );

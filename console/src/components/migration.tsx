@@ -1,17 +1,17 @@
 // The choices and the plan of a migration, for the dialogs that publish, restore and migrate a version.
 import { inPlainWords } from "../document/sentences";
 import type { ApiError } from "../format/api-error";
-import { list, many, number } from "../format/numbers";
+import { formatList, pluralise, formatNumber } from "../format/numbers";
 import { parsePlace } from "../document/place";
-import { sentence } from "../format/states";
-import { Check, SelectField } from "./field";
+import { toSentence } from "../format/states";
+import { Checkbox, SelectField } from "./field";
 import style from "./migration.module.css";
 import { Notice } from "./notice";
 import { ErrorBox } from "./panel";
-import { Quiet, Waiting } from "./text";
+import { MutedText, LoadingSkeleton } from "./text";
 
-type Count = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held";
-const fates = [
+type CountKey = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held";
+const timerOutcomes = [
   ["kept", "kept"],
   ["rescheduled", "rescheduled"],
   ["added", "added"],
@@ -20,10 +20,10 @@ const fates = [
 ] as const;
 
 /** The part of `Journeys.PlanMigration`'s response that is shown. */
-interface Plan extends Record<Count, bigint> {
+interface Plan extends Record<CountKey, bigint> {
   stages: readonly { stage: string; to: string; executions: bigint; problem: string }[];
   targets: readonly { stage: string; canWait: boolean }[];
-  timers: readonly (Record<(typeof fates)[number][0], bigint> & { place: string; description: string })[];
+  timers: readonly (Record<(typeof timerOutcomes)[number][0], bigint> & { place: string; description: string })[];
   refusals: readonly { reason: string; executions: bigint }[];
   losses: readonly string[];
   atLeast: boolean;
@@ -71,9 +71,11 @@ function StageMap({ plan, choices, choose, from = 0, to, title }: Props & { plan
             key={stage}
             label={`${title(stage, from)} continues as`}
             hint={
-              executions > 0n ? many(executions, "customer") : "No customers. Map it to keep timers that lead there."
+              executions > 0n
+                ? pluralise(executions, "customer")
+                : "No customers. Map it to keep timers that lead there."
             }
-            error={problem && !isValid ? `Choose a stage for ${many(executions, "customer")}.` : undefined}
+            error={problem && !isValid ? `Choose a stage for ${pluralise(executions, "customer")}.` : undefined}
             value={isValid ? target : ""}
             onChange={(event) => set(stage, event.target.value)}
           >
@@ -99,14 +101,14 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
         <dl className={style.timers} aria-label="Timers">
           {plan.timers.map((timer) => {
             const { stage } = parsePlace(timer.place);
-            const counts = fates.filter(([fate]) => timer[fate] > 0n);
+            const counts = timerOutcomes.filter(([fate]) => timer[fate] > 0n);
             return (
               <div key={`${timer.place} ${timer.dropped > 0n}`}>
                 <dt>
                   {stage !== undefined && `${title(stage, timer.dropped > 0n ? from : to)}: `}
                   {inPlainWords(timer.description, (name) => title(name, timer.dropped > 0n ? from : to))}
                 </dt>
-                <dd>{list(counts.map(([fate, words]) => `${number(timer[fate])} ${words}`))}</dd>
+                <dd>{formatList(counts.map(([fate, words]) => `${formatNumber(timer[fate])} ${words}`))}</dd>
               </div>
             );
           })}
@@ -115,19 +117,19 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
       <Notice tone={isQuiet && !isPartial ? "good" : "warn"}>
         {isQuiet
           ? "Nobody would move or be contacted immediately."
-          : `Straight away, ${number(plan.moveAtOnce)} would move, ${number(plan.actAtOnce)} would run actions and ` +
-            `${number(plan.contactedAtOnce)} would be contacted.`}
-        {plan.held > 0n && ` ${many(plan.held, "paused customer")} may move or be contacted when resumed.`}
-        {isPartial && ` These counts cover only ${many(plan.examined, "customer")}, and there are more.`}
+          : `Straight away, ${formatNumber(plan.moveAtOnce)} would move, ${formatNumber(plan.actAtOnce)} would run actions and ` +
+            `${formatNumber(plan.contactedAtOnce)} would be contacted.`}
+        {plan.held > 0n && ` ${pluralise(plan.held, "paused customer")} may move or be contacted when resumed.`}
+        {isPartial && ` These counts cover only ${pluralise(plan.examined, "customer")}, and there are more.`}
       </Notice>
       {plan.losses.map((loss) => (
         <Notice key={loss} tone="warn">
-          {sentence(inPlainWords(loss, (name) => title(name, from)))}
+          {toSentence(inPlainWords(loss, (name) => title(name, from)))}
         </Notice>
       ))}
       {plan.refusals.map(({ reason, executions }) => (
         <Notice key={reason} tone="warn">
-          {many(executions, "customer")} would stay on version {from}:{" "}
+          {pluralise(executions, "customer")} would stay on version {from}:{" "}
           {inPlainWords(reason, (name) => title(name, from))}.
         </Notice>
       ))}
@@ -153,7 +155,7 @@ export function MigrationForm(props: Props) {
         </SelectField>
       )}
       {plan && <StageMap {...props} plan={plan} />}
-      <Check
+      <Checkbox
         label="Recompute timers"
         hint="Count them from their usual start with the new durations. Otherwise, running timers keep their due times."
         checked={choices.recompute}
@@ -162,11 +164,11 @@ export function MigrationForm(props: Props) {
       {error ? (
         <ErrorBox error={error} again={again} />
       ) : !plan || !isCurrent ? (
-        <Waiting lines={2} what="Planning the migration" />
+        <LoadingSkeleton lines={2} what="Planning the migration" />
       ) : (
         plan.stages.every(({ problem }) => problem === "") && <Effects {...props} plan={plan} />
       )}
-      <Quiet>Entry actions do not run again, and actions that have run are not undone.</Quiet>
+      <MutedText>Entry actions do not run again, and actions that have run are not undone.</MutedText>
     </div>
   );
 }
@@ -176,7 +178,7 @@ export function MigrationOffer({ label, ...props }: Props & { label: string }) {
   const { choices, choose } = props;
   return (
     <div className={style.offer}>
-      <Check
+      <Checkbox
         label={label}
         checked={choices.isOn}
         onChange={({ target }) => choose({ ...choices, isOn: target.checked })}

@@ -1,13 +1,13 @@
 import { type ReactNode, useState } from "react";
 import style from "./panel.module.css";
-import { Command } from "./text";
+import { CopyableCommand } from "./text";
 
 /** A collapsed section with the equivalent CLI command. */
-export function AsCommand({ children }: { children: string }) {
+export function CliEquivalent({ children }: { children: string }) {
   return (
     <details className={style.more}>
       <summary>Command line</summary>
-      <Command>{children}</Command>
+      <CopyableCommand>{children}</CopyableCommand>
     </details>
   );
 }

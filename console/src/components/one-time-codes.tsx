@@ -1,6 +1,6 @@
 // The parts of setting up one-time codes that the login page and the account's settings share.
 import type { ComponentProps } from "react";
-import { announce, Button, buttonClass, Command, TextField } from ".";
+import { announce, Button, buttonClass, CopyableCommand, TextField } from ".";
 import style from "./one-time-codes.module.css";
 
 /** The light modules that a QR code needs around it. */
@@ -29,7 +29,7 @@ export function NewKey({ generated }: { generated: { key: string; qrRows: string
       <p>Scan this with an authenticator app, or enter the key below it. Then enter the code that the app shows.</p>
       <QrCode rows={generated.qrRows} />
       <div className={style.key}>
-        <Command what="the key">{generated.key}</Command>
+        <CopyableCommand what="the key">{generated.key}</CopyableCommand>
       </div>
     </>
   );

@@ -1,6 +1,6 @@
 // Previous and Next for lists that the server returns one page at a time.
 import { type ReactNode, useState } from "react";
-import { number } from "../format/numbers";
+import { formatNumber } from "../format/numbers";
 import { Button } from "./button";
 import style from "./table.module.css";
 
@@ -44,7 +44,7 @@ export function Pager({ pager, next, loading, nextLabel = "Next", children }: Pa
   if (isOnlyPage && !children) return null;
   return (
     <div className={style.pager}>
-      <span>{children ?? `Page ${number(pager.page)}`}</span>
+      <span>{children ?? `Page ${formatNumber(pager.page)}`}</span>
       {!isOnlyPage && (
         <>
           <Button small disabled={pager.page === 1} onClick={pager.back}>

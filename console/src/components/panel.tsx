@@ -4,7 +4,7 @@ import type { ApiError } from "../format/api-error";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./panel.module.css";
-import { Command, Waiting } from "./text";
+import { CopyableCommand, LoadingSkeleton } from "./text";
 
 export function Panel({
   title,
@@ -61,7 +61,7 @@ export function ErrorBox({ error, again, children }: { error: ApiError; again?: 
 }
 
 /** An empty state: a short explanation, optionally with a button and a CLI command. */
-export function Empty({
+export function EmptyState({
   title,
   icon,
   children,
@@ -80,28 +80,28 @@ export function Empty({
       <p className={style.what}>{title}</p>
       {children && <p>{children}</p>}
       {action}
-      {command && <Command>{command}</Command>}
+      {command && <CopyableCommand>{command}</CopyableCommand>}
     </div>
   );
 }
 
-interface Answer<T> {
+interface LoadState<T> {
   data: T | undefined;
   error: ApiError | undefined;
   again: () => void;
 }
 
 /** Renders the data of a read, a placeholder while it loads, or the error if it never succeeded. */
-export function Shown<T>({
+export function ReadResult<T>({
   read,
   lines,
   children,
 }: {
-  read: Answer<T>;
+  read: LoadState<T>;
   lines?: number;
   children: (data: T) => ReactNode;
 }) {
   if (read.data !== undefined) return children(read.data);
   if (read.error) return <ErrorBox error={read.error} again={read.again} />;
-  return <Waiting lines={lines} />;
+  return <LoadingSkeleton lines={lines} />;
 }

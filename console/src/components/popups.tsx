@@ -16,7 +16,7 @@ interface Trigger {
 }
 
 /** Splits items into runs with the same heading. */
-function grouped<T extends { group?: string }>(items: readonly T[]) {
+function groupByHeading<T extends { group?: string }>(items: readonly T[]) {
   const groups: { heading?: string; items: T[] }[] = [];
   for (const item of items) {
     const last = groups.at(-1);
@@ -71,7 +71,7 @@ export function MenuPopup({ trigger, items, align }: { trigger: Trigger; items: 
       <Menu.Portal container={container}>
         <Menu.Positioner {...position} align={align}>
           <Menu.Popup className={style.popup}>
-            {grouped(items).map((group, at) => (
+            {groupByHeading(items).map((group, at) => (
               <Menu.Group key={at} className={style.group}>
                 {group.heading && <Menu.GroupLabel className={style.heading}>{group.heading}</Menu.GroupLabel>}
                 {group.items.map((item, index) => (
@@ -111,7 +111,7 @@ export function PickerPopup<T extends string>({ trigger, value, options, choose,
         <Select.Portal container={container}>
           <Select.Positioner {...position} align="start" alignItemWithTrigger={false}>
             <Select.Popup className={style.popup} aria-label={trigger["aria-label"]}>
-              {grouped(options).map((group, at) => (
+              {groupByHeading(options).map((group, at) => (
                 <Select.Group key={at} className={style.group}>
                   {group.heading && <Select.GroupLabel className={style.heading}>{group.heading}</Select.GroupLabel>}
                   {group.items.map((option) => (

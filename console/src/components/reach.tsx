@@ -1,7 +1,7 @@
 // Whom a broadcast or an enrolment would reach, and the ceiling that it is confirmed with.
 import { useState } from "react";
 import { proposeCeiling } from "../document/ceilings";
-import { many, number } from "../format/numbers";
+import { pluralise, formatNumber } from "../format/numbers";
 import { TextField } from "./field";
 import style from "./reach.module.css";
 
@@ -21,7 +21,7 @@ const ReasonList = ({ title, reasons }: { title: string; reasons: Reasons }) =>
       <ul>
         {reasons.map(({ reason, count }) => (
           <li key={reason}>
-            <b>{number(count)}</b> {reason.charAt(0).toUpperCase() + reason.slice(1)}
+            <b>{formatNumber(count)}</b> {reason.charAt(0).toUpperCase() + reason.slice(1)}
           </li>
         ))}
       </ul>
@@ -41,22 +41,22 @@ export function ReachSummary({
   return (
     <div className={style.reach} role="status">
       <p className={style.headline}>
-        {number(reached)} of {many(members, noun)} will {verb}
+        {formatNumber(reached)} of {pluralise(members, noun)} will {verb}
       </p>
-      <ReasonList title={`${number(members - reached)} will not ${verb}`} reasons={excluded} />
+      <ReasonList title={`${formatNumber(members - reached)} will not ${verb}`} reasons={excluded} />
       <ReasonList title="Worth checking" reasons={notes} />
     </div>
   );
 }
 
 /** The field for `at_most`, filled in with room to grow. `value` is undefined while it is invalid or too low. */
-export function useCeiling(members: bigint | undefined, hint: string) {
+export function useRecipientLimit(members: bigint | undefined, hint: string) {
   const [typed, setTyped] = useState<string>();
   const text = typed ?? (members === undefined ? "" : String(proposeCeiling(Number(members))));
   const entered = /^[1-9]\d{0,9}$/.test(text.trim()) ? BigInt(text.trim()) : undefined;
   const isTooLow = entered !== undefined && members !== undefined && entered < members;
   const error = isTooLow
-    ? `The audience already has ${many(members, "member")}.`
+    ? `The audience already has ${pluralise(members, "member")}.`
     : entered === undefined && typed !== undefined
       ? "Enter a whole number, 1 or more."
       : undefined;

@@ -1,7 +1,7 @@
 // The navigation that the two lists of Records share.
-import { go, Link, type Route, usePermissions } from "../routing";
+import { navigate, Link, type Route, usePermissions } from "../routing";
 import { buttonClass } from "./button";
-import { Choice } from "./field";
+import { ChoiceGroup } from "./field";
 
 const routes = {
   executions: { page: "executions", filter: {}, order: "started", newest: true },
@@ -13,14 +13,14 @@ export function RecordTabs({ current }: { current: keyof typeof routes }) {
   if (!can("executions.read") || !can("paths.read")) return null;
   return (
     <div>
-      <Choice
+      <ChoiceGroup
         label="Kind of record"
         value={current}
         options={[
           ["executions", "In journeys"],
           ["records", "In paths"],
         ]}
-        choose={(page) => go(routes[page])}
+        choose={(page) => navigate(routes[page])}
       />
     </div>
   );

@@ -1,5 +1,5 @@
 // The choice to record every signal, which is offered wherever a workspace is set up.
-import { Check } from ".";
+import { Checkbox } from ".";
 
 interface Props {
   checked: boolean;
@@ -9,7 +9,7 @@ interface Props {
 
 export function RecordingCheck({ checked, disabled, set }: Props) {
   return (
-    <Check
+    <Checkbox
       label="Record every signal"
       hint="Audiences and reports that you create later can then count them. Otherwise, signals from unknown customers are discarded unless something already uses their type."
       checked={checked}

@@ -1,6 +1,6 @@
 // The buttons that save a table as a file.
 import { Button } from "./button";
-import { type Cell, csvOf, download, save } from "./csv";
+import { type Cell, csvOf, download, saveCsv } from "./csv";
 import { ErrorBox } from "./panel";
 import style from "./table.module.css";
 import { useWrite } from "./write";
@@ -10,14 +10,14 @@ type Cells = readonly (readonly Cell[])[];
 interface SaveTableProps {
   /** The file's name, without an extension. */
   file: string;
-  /** The headings and every row, including those that are not on the page. Rejects with `Failed`. */
+  /** The headings and every row, including those that are not on the page. Rejects with `OperationError`. */
   cells: () => Cells | Promise<Cells>;
 }
 
 export function SaveTable({ file, cells }: SaveTableProps) {
   const { run, busy, error } = useWrite(async (format: "csv" | "xlsx") => {
     const all = await cells();
-    if (format === "csv") save(file, csvOf(all));
+    if (format === "csv") saveCsv(file, csvOf(all));
     else download(`${file}.xlsx`, await (await import("./workbook")).workbookOf(all));
   });
   return (

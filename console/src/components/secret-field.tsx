@@ -4,7 +4,7 @@ import type { SecretDraft, SecretSource } from "../format/secret-draft";
 import { SelectField, TextArea, TextField } from "./field";
 import style from "./secret-field.module.css";
 
-export { draftOf, hasSecret, type SecretDraft } from "../format/secret-draft";
+export { secretDraftOf, hasSecret, type SecretDraft } from "../format/secret-draft";
 
 /** The part of `useSecretFields` that a field needs. */
 interface Secrets {

@@ -1,9 +1,9 @@
 // The percentage of new entries that get a version.
 import { TextField } from "./field";
-import { bind } from "./submit";
+import { bindInput } from "./submit";
 
 /** The share that was typed, or undefined if it is not a whole number from 0 to 100. */
-export const shareOf = (typed: string) =>
+export const parseShare = (typed: string) =>
   /^\d{1,3}$/.test(typed.trim()) && Number(typed) <= 100 ? Number(typed) : undefined;
 
 interface Props {
@@ -18,7 +18,7 @@ export const ShareField = ({ value, set, otherwise }: Props) => (
     label="Share of new entries (%)"
     inputMode="numeric"
     hint={`Any remaining customers enter version ${otherwise}.`}
-    error={shareOf(value) === undefined ? "Enter a whole number from 0 to 100." : undefined}
-    {...bind(value, set)}
+    error={parseShare(value) === undefined ? "Enter a whole number from 0 to 100." : undefined}
+    {...bindInput(value, set)}
   />
 );

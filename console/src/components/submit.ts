@@ -1,5 +1,5 @@
 /** The props that connect an input to a piece of state. */
-export const bind = (value: string, set: (value: string) => void) => ({
+export const bindInput = (value: string, set: (value: string) => void) => ({
   value,
   onChange: (event: { target: { value: string } }) => set(event.target.value),
 });

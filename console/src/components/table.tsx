@@ -4,7 +4,7 @@ import type { Cell } from "./csv";
 import type LongTable from "./long-table";
 import { SaveTable } from "./save-table";
 import style from "./table.module.css";
-import { Spoken } from "./text";
+import { ScreenReaderText } from "./text";
 
 export interface Column<T> {
   key: string;
@@ -31,12 +31,12 @@ export interface TableProps<T> {
   end?: () => void;
   /** The file name for exports. Without it, the table cannot be exported. */
   file?: string;
-  /** The rows of the file, if `rows` are only some of them. Rejects with `Failed`. */
+  /** The rows of the file, if `rows` are only some of them. Rejects with `OperationError`. */
   all?: () => readonly T[] | Promise<readonly T[]>;
 }
 
 /** The row count beyond which a table is virtualised. */
-const long = 120;
+const VIRTUALISE_ABOVE_ROWS = 120;
 
 export function Row<T>({
   row,
@@ -72,7 +72,7 @@ export function Row<T>({
 }
 
 // Most tables are short, so the virtualiser is loaded on demand.
-const LongBody = lazy(() => import("./long-table")) as typeof LongTable;
+const VirtualisedBody = lazy(() => import("./long-table")) as typeof LongTable;
 
 /** The headings and rows of a table's file. */
 export function savedCells<T>(columns: readonly Column<T>[], rows: readonly T[]): Cell[][] {
@@ -81,7 +81,7 @@ export function savedCells<T>(columns: readonly Column<T>[], rows: readonly T[])
 }
 
 export function Table<T>({ file, all, ...props }: TableProps<T>) {
-  const table = <Plain {...props} />;
+  const table = <BasicTable {...props} />;
   if (file === undefined || props.rows.length === 0) return table;
   return (
     <>
@@ -93,7 +93,7 @@ export function Table<T>({ file, all, ...props }: TableProps<T>) {
   );
 }
 
-function Plain<T>(props: TableProps<T>) {
+function BasicTable<T>(props: TableProps<T>) {
   const { caption, columns, rows, keyOf, chosen } = props;
   const body = (shown: readonly T[]) => (
     <tbody>
@@ -103,22 +103,22 @@ function Plain<T>(props: TableProps<T>) {
     </tbody>
   );
   return (
-    <table className={style.table} aria-rowcount={rows.length > long ? rows.length + 1 : undefined}>
+    <table className={style.table} aria-rowcount={rows.length > VIRTUALISE_ABOVE_ROWS ? rows.length + 1 : undefined}>
       <caption>
-        <Spoken>{caption}</Spoken>
+        <ScreenReaderText>{caption}</ScreenReaderText>
       </caption>
       <thead>
         <tr>
           {columns.map(({ key, title, number, silent }) => (
             <th key={key} scope="col" className={number ? style.number : undefined}>
-              {silent ? <Spoken>{title}</Spoken> : title}
+              {silent ? <ScreenReaderText>{title}</ScreenReaderText> : title}
             </th>
           ))}
         </tr>
       </thead>
-      {rows.length > long ? (
+      {rows.length > VIRTUALISE_ABOVE_ROWS ? (
         <Suspense fallback={body(rows.slice(0, 40))}>
-          <LongBody {...props} />
+          <VirtualisedBody {...props} />
         </Suspense>
       ) : (
         body(rows)

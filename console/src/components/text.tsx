@@ -1,6 +1,6 @@
 // Small text components for statuses, times and commands.
 import { type ReactNode, useEffect, useState } from "react";
-import { clockTime, exact, toDate, when } from "../format/times";
+import { clockTime, formatExactTime, toDate, formatRelativeTime } from "../format/times";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./text.module.css";
@@ -17,22 +17,24 @@ export function Tag({ tone, icon, children }: { tone: Tone; icon?: IconName; chi
   );
 }
 
-export const Quiet = ({ children }: { children: ReactNode }) => <span className={style.quiet}>{children}</span>;
+export const MutedText = ({ children }: { children: ReactNode }) => <span className={style.quiet}>{children}</span>;
 
 /** Text for screen readers only. */
-export const Spoken = ({ children }: { children: ReactNode }) => <span className={style.hidden}>{children}</span>;
+export const ScreenReaderText = ({ children }: { children: ReactNode }) => (
+  <span className={style.hidden}>{children}</span>
+);
 
 /** A time, with the exact instant in its tooltip. */
 export function Time({ at, as = "when" }: { at: bigint; as?: "when" | "clock" }) {
   return (
-    <time dateTime={toDate(at).toISOString()} title={exact(at)}>
-      {as === "clock" ? clockTime(at) : when(at)}
+    <time dateTime={toDate(at).toISOString()} title={formatExactTime(at)}>
+      {as === "clock" ? clockTime(at) : formatRelativeTime(at)}
     </time>
   );
 }
 
 /** A shell command to copy. Without the Clipboard API, as on plain HTTP from another machine, a click selects it. */
-export function Command({ children, what = "the command" }: { children: string; what?: string }) {
+export function CopyableCommand({ children, what = "the command" }: { children: string; what?: string }) {
   const [copied, setCopied] = useState(false);
   useEffect(() => {
     if (!copied) return undefined;
@@ -53,7 +55,7 @@ export function Command({ children, what = "the command" }: { children: string; 
         >
           <Icon name={copied ? "check" : "copy"} size={14} />
           {copied ? "Copied" : "Copy"}
-          <Spoken>{copied ? "" : ` ${what}`}</Spoken>
+          <ScreenReaderText>{copied ? "" : ` ${what}`}</ScreenReaderText>
         </Button>
       )}
     </div>
@@ -61,7 +63,7 @@ export function Command({ children, what = "the command" }: { children: string; 
 }
 
 /** A loading skeleton, which appears after 200 ms. */
-export function Waiting({ lines = 4, what = "Loading" }: { lines?: number; what?: string }) {
+export function LoadingSkeleton({ lines = 4, what = "Loading" }: { lines?: number; what?: string }) {
   return (
     <div className={style.waiting} role="status" aria-label={what}>
       {Array.from({ length: lines }, (_, line) => (

@@ -3,7 +3,7 @@ import { type ReactNode, useState } from "react";
 import { myName, setMyName } from "../format/me";
 import { TextArea, TextField } from "./field";
 
-export interface Who {
+export interface ActorFields {
   /** Describes the required fields that are still blank. */
   needs: string[];
   reason: string;
@@ -14,7 +14,10 @@ export interface Who {
   fields: ReactNode;
 }
 
-export function useWho({ why = "Reason", optional = false }: { why?: string | false; optional?: boolean } = {}): Who {
+export function useActorFields({
+  why = "Reason",
+  optional = false,
+}: { why?: string | false; optional?: boolean } = {}): ActorFields {
   const [known] = useState(myName);
   const [name, setName] = useState(known);
   const [reason, setReason] = useState("");

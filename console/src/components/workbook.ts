@@ -6,12 +6,12 @@ const sheetRows = 1_048_576;
 const cellLength = 32_767;
 
 const schemas = "http://schemas.openxmlformats.org";
-const main = `xmlns="${schemas}/spreadsheetml/2006/main"`;
+const mainNamespace = `xmlns="${schemas}/spreadsheetml/2006/main"`;
 const relations = `${schemas}/officeDocument/2006/relationships`;
 const mediaType = "application/vnd.openxmlformats-officedocument.spreadsheetml";
 
 /** The styles 1 to 3 are for text, times and headings. */
-const styles = `<styleSheet ${main}>
+const styles = `<styleSheet ${mainNamespace}>
 <numFmts><numFmt numFmtId="164" formatCode="yyyy-mm-dd hh:mm:ss"/></numFmts>
 <fonts><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts>
 <fills><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
@@ -20,7 +20,7 @@ const styles = `<styleSheet ${main}>
 <cellStyles><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>`;
 
 /** Excel writes the characters that XML cannot hold as `_x0001_`, so text of that form needs escaping too. */
-const escaped = (text: string) =>
+const escapeXml = (text: string) =>
   text
     .slice(0, cellLength)
     .replace(/[&<>]/g, (sign) => `&#${sign.charCodeAt(0)};`)
@@ -36,13 +36,13 @@ function rowXml(cells: readonly Cell[], index: number): string {
     if (typeof cell === "number") return `<c ${at}><v>${cell}</v></c>`;
     // Excel counts days, and 1 January 1970 is day 25,569.
     if (cell instanceof Date) return `<c ${at} s="2"><v>${25_569 + +cell / 86_400_000}</v></c>`;
-    return `<c ${at} s="${index === 0 ? 3 : 1}" t="inlineStr"><is><t xml:space="preserve">${escaped(cell)}</t></is></c>`;
+    return `<c ${at} s="${index === 0 ? 3 : 1}" t="inlineStr"><is><t xml:space="preserve">${escapeXml(cell)}</t></is></c>`;
   });
   return `<row r="${index + 1}">${all.join("")}</row>`;
 }
 
 const sheetXml = (rows: readonly (readonly Cell[])[]) => [
-  `<worksheet ${main}><sheetViews><sheetView workbookViewId="0">`,
+  `<worksheet ${mainNamespace}><sheetViews><sheetView workbookViewId="0">`,
   `<pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews>`,
   `<sheetFormatPr defaultColWidth="20" defaultRowHeight="15"/><sheetData>`,
   ...rows.map(rowXml),
@@ -107,7 +107,7 @@ export async function workbookOf([headings = [], ...rows]: readonly (readonly Ce
     [
       "xl/workbook.xml",
       [
-        `<workbook ${main} xmlns:r="${relations}"><bookViews><workbookView/></bookViews><sheets>`,
+        `<workbook ${mainNamespace} xmlns:r="${relations}"><bookViews><workbookView/></bookViews><sheets>`,
         ...sheets.map((_, at) => `<sheet name="Sheet${at + 1}" sheetId="${at + 1}" r:id="r${at}"/>`),
         "</sheets></workbook>",
       ],

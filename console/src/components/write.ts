@@ -1,8 +1,8 @@
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useRef } from "react";
-import { type ApiError, Failed } from "../format/api-error";
+import { type ApiError, OperationError } from "../format/api-error";
 
-export interface Write<Input, Output> {
+export interface WriteState<Input, Output> {
   /** Starts the write, unless one is in progress. */
   run: (input: Input) => void;
   /** `run` as a form's `onSubmit` or a button's `onClick`, for a write without an input. */
@@ -18,13 +18,13 @@ export interface Write<Input, Output> {
 }
 
 /**
- * Tracks a change or an export that the user started. `act` rejects with `Failed`. Any other exception is a bug and is
- * reported as one, unless `describe` is given to turn it into an `ApiError`.
+ * Tracks a change or an export that the user started. `act` rejects with `OperationError`. Any other exception is a bug
+ * and is reported as one, unless `describe` is given to turn it into an `ApiError`.
  */
 export function useWrite<Input = void, Output = unknown>(
   act: (input: Input) => Promise<Output>,
   describe?: (thrown: unknown) => ApiError,
-): Write<Input, Output> {
+): WriteState<Input, Output> {
   // The mutation's state reaches React a tick late, which is long enough for a second click.
   const running = useRef(false);
   const mutation = useMutation({
@@ -34,7 +34,7 @@ export function useWrite<Input = void, Output = unknown>(
     // Inputs and results can hold passwords and tokens, so they are dropped with the component.
     gcTime: 0,
     onError: (thrown) => {
-      if (!(thrown instanceof Failed) && !describe) reportError(thrown);
+      if (!(thrown instanceof OperationError) && !describe) reportError(thrown);
     },
     onSettled: () => {
       running.current = false;
@@ -56,7 +56,7 @@ export function useWrite<Input = void, Output = unknown>(
     done: mutation.isSuccess,
     data: mutation.data,
     input: mutation.variables,
-    error: thrown instanceof Failed ? thrown.apiError : thrown ? describe?.(thrown) : undefined,
+    error: thrown instanceof OperationError ? thrown.apiError : thrown ? describe?.(thrown) : undefined,
     reset: () => {
       if (!running.current) mutation.reset();
     },

@@ -14,11 +14,11 @@ function roundUp(count: number): number {
 /**
  * On a busy day, one customer in this many enters: a tenth of an audience, or three times the daily average for dates.
  */
-const oneIn = { audience: 10, year: 365 / 3, month: 30 / 3 };
+const customersPerDailyEntry = { audience: 10, year: 365 / 3, month: 30 / 3 };
 
 /** A `per_day` for an audience with `size` members, or for a repeating date of `size` customers. */
-export const proposePerDay = (trigger: keyof typeof oneIn, size: number) =>
-  Math.min(MAX_PER_DAY, Math.max(MIN_PER_DAY, roundUp(size / oneIn[trigger])));
+export const proposePerDay = (trigger: keyof typeof customersPerDailyEntry, size: number) =>
+  Math.min(MAX_PER_DAY, Math.max(MIN_PER_DAY, roundUp(size / customersPerDailyEntry[trigger])));
 
 /** A ceiling for a list of `members`, with room to grow by a fifth, and by at least ten. */
 export const proposeCeiling = (members: number) => roundUp(members + Math.max(10, members / 5));

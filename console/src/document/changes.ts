@@ -7,7 +7,7 @@ export interface Change {
   insert: string;
 }
 
-export function apply(text: string, changes: readonly Change[]): string {
+export function applyChanges(text: string, changes: readonly Change[]): string {
   let result = "";
   let at = 0;
   for (const change of changes) {
@@ -20,7 +20,7 @@ export function apply(text: string, changes: readonly Change[]): string {
 type Piece = { from: number; to: number } | string;
 
 /** Composes successive edits into one set of changes to the original text. */
-export class Steps {
+export class ChangeComposer {
   private pieces: Piece[];
   /** The text after the steps so far. */
   text: string;
@@ -38,7 +38,7 @@ export class Steps {
       const after = this.split(change.to);
       this.pieces.splice(before, after - before, ...(change.insert === "" ? [] : [change.insert]));
     }
-    this.text = apply(this.text, changes);
+    this.text = applyChanges(this.text, changes);
     return this;
   }
 
@@ -82,12 +82,12 @@ export class Steps {
       }
     }
     close(this.first.length);
-    return changes.flatMap((change) => trimmed(this.first, change));
+    return changes.flatMap((change) => trimChange(this.first, change));
   }
 }
 
 /** Shrinks a change by dropping the prefix and suffix that it leaves unchanged. */
-export function trimmed(text: string, { from, to, insert }: Change): Change[] {
+export function trimChange(text: string, { from, to, insert }: Change): Change[] {
   const old = text.slice(from, to);
   if (old === insert) return [];
   const most = Math.min(old.length, insert.length);

@@ -1,8 +1,8 @@
 // Autocompletion for journey YAML: schema keys, stage and endpoint names, signals and conditions.
 import { namesStage } from "./edit";
-import { aboutOf, schemasAt } from "./schema";
+import { descriptionOf, schemasAt } from "./schema";
 
-export interface Known {
+export interface KnownNames {
   stages: readonly { name: string; title: string }[];
   endpoints: readonly string[];
   signals: readonly string[];
@@ -65,7 +65,7 @@ export function contextOf(before: string): Context | undefined {
       block = undefined;
       if (line[at] === "#" && last) return undefined;
       if ((empty && !last) || line[at] === "#") continue;
-      at = open(frames, line, at);
+      at = updateFrames(frames, line, at);
     }
     tokenAt = start + at;
     let quote: string | undefined;
@@ -121,7 +121,7 @@ export function contextOf(before: string): Context | undefined {
 /**
  * Pops the frames that a line's indentation closes, and pushes those that it opens. Returns the column of its content.
  */
-function open(frames: Frame[], line: string, indent: number): number {
+function updateFrames(frames: Frame[], line: string, indent: number): number {
   let at = indent;
   const close = () => {
     while ((frames.at(-1)?.column ?? -1) > at) frames.pop();
@@ -143,7 +143,7 @@ function open(frames: Frame[], line: string, indent: number): number {
   return at;
 }
 
-const words: Record<string, readonly string[]> = {
+const enumValues: Record<string, readonly string[]> = {
   "reentry.mode": ["after_exit", "never", "concurrent"],
   type: ["text", "number", "bool", "time", "any"],
   zone: ["Europe/Amsterdam", "UTC"],
@@ -151,8 +151,8 @@ const words: Record<string, readonly string[]> = {
   await: ["true"],
 };
 
-const expressions = ["where", "when", "at", "from", "instance_key", "field", "owner"];
-const scope: readonly (readonly [string, string])[] = [
+const expressionKeys = ["where", "when", "at", "from", "instance_key", "field", "owner"];
+const scopePrefixes: readonly (readonly [string, string])[] = [
   ["signal.data.", "the signal’s properties"],
   ["signal.type", "the signal’s type"],
   ["customer.", "identifiers and attributes"],
@@ -162,7 +162,7 @@ const scope: readonly (readonly [string, string])[] = [
   ["has(", "whether a field is set"],
 ];
 
-export function complete(text: string, offset: number, known: Known): Completion | undefined {
+export function complete(text: string, offset: number, known: KnownNames): Completion | undefined {
   const context = contextOf(text.slice(0, offset));
   if (!context) return undefined;
   const { path, word, from, seen } = context;
@@ -172,7 +172,7 @@ export function complete(text: string, offset: number, known: Known): Completion
   if (context.key) {
     for (const one of here) {
       for (const [key, value] of Object.entries(one.properties ?? {})) {
-        if (!seen.includes(key)) options.push({ text: key, about: aboutOf(value), kind: "key" });
+        if (!seen.includes(key)) options.push({ text: key, about: descriptionOf(value), kind: "key" });
       }
     }
   }
@@ -185,15 +185,18 @@ export function complete(text: string, offset: number, known: Known): Completion
       options.push(...known.endpoints.map((name) => ({ text: name, kind: "endpoint" as const })));
     else if (["on", "all", "sequence", "absent", "idle"].includes(last))
       options.push(...known.signals.map((name) => ({ text: name, kind: "signal" as const })));
-    else if (expressions.includes(last)) {
+    else if (expressionKeys.includes(last)) {
       const begin = /[\w.]*$/.exec(word)?.[0] ?? "";
-      const all = [...known.variables.map((name) => [`vars.${name}`, "a variable of this journey"] as const), ...scope];
+      const all = [
+        ...known.variables.map((name) => [`vars.${name}`, "a variable of this journey"] as const),
+        ...scopePrefixes,
+      ];
       return {
         from: offset - begin.length,
         options: all.map(([name, about]) => ({ text: name, about, kind: "word" })),
       };
     } else {
-      const own = words[path.slice(-2).join(".")] ?? words[last] ?? [];
+      const own = enumValues[path.slice(-2).join(".")] ?? enumValues[last] ?? [];
       options.push(...own.map((name) => ({ text: name, kind: "word" as const })));
     }
   }

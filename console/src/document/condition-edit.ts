@@ -2,12 +2,21 @@
  * Writes edited conditions back as expressions. An unfinished row is written with its operand missing
  * (`customer.country ==`), so the text stays the only state and the server refuses to publish it.
  */
-import { type Condition, type History, type Row, isLiteral, methods, operandOf, symbols, topLevel } from "./condition";
+import {
+  type Condition,
+  type HistoryCondition,
+  type Row,
+  isLiteral,
+  methods,
+  operandOf,
+  symbols,
+  maskNestedParts,
+} from "./condition";
 import { isDateOperator, printDateTest } from "./date-tests";
 
 export const blankRow: Row = { kind: "row", field: "", operator: "is", value: "", asText: false };
 
-export const blankHistory: History = { kind: "history", signal: "", happened: true, within: "" };
+export const blankHistory: HistoryCondition = { kind: "history", signal: "", happened: true, within: "" };
 
 const valuesOf = ({ operator, value }: Row): string[] =>
   (operandOf(operator) === "list" ? value.split(",").map((item) => item.trim()) : [value]).filter(
@@ -56,7 +65,7 @@ function printRow(row: Row): string {
   }
 }
 
-function printHistory({ signal, happened, within, email }: History): string {
+function printHistory({ signal, happened, within, email }: HistoryCondition): string {
   const type = signal === "" ? "" : JSON.stringify(signal);
   return `${happened ? "" : "!"}happened(${type}${within === "" ? "" : `, "${within}"`}${email ? `, ${email}` : ""})`;
 }
@@ -66,7 +75,7 @@ export function printCondition(condition: Condition, nested = false): string {
   if (condition.kind === "history") return condition.source ?? printHistory(condition);
   if (condition.kind === "expression") {
     const { source } = condition;
-    const outline = topLevel(source);
+    const outline = maskNestedParts(source);
     if (!nested || (outline !== undefined && !/\?|\|\||&&/.test(outline))) return source;
     // A trailing comment would swallow the closing parenthesis.
     return source.includes("//") ? `(${source}\n)` : `(${source})`;
@@ -79,11 +88,11 @@ export function printCondition(condition: Condition, nested = false): string {
 }
 
 /** What an unfinished row still needs. */
-export function missingPart(row: Row | History): "field" | "value" | "signal" | undefined {
+export function missingPart(row: Row | HistoryCondition): "field" | "value" | "signal" | undefined {
   if (row.kind === "history") return row.signal === "" ? "signal" : undefined;
   if (row.field === "") return "field";
   return operandOf(row.operator) !== "none" && valuesOf(row).length === 0 ? "value" : undefined;
 }
 
-export const rowsOf = (condition: Condition): (Row | History)[] =>
+export const rowsOf = (condition: Condition): (Row | HistoryCondition)[] =>
   condition.kind === "group" ? condition.items.flatMap(rowsOf) : condition.kind === "expression" ? [] : [condition];

@@ -110,7 +110,7 @@ test.each([
   ["list", '["a"]', '"10115" in customer.x'],
   ["list", "[1]", "10115 in customer.x"],
   ["text", "2026-12-31T09:00:00Z", "(timestamp(customer.x) + duration() > now && timestamp(customer.x) <= now)"],
-])("a row follows a field of the kind %s, such as %s", (kind, example, source) => {
+])("a condition row adapts to a field of the kind %s, such as %s", (kind, example, source) => {
   const [type, all] = [typeOfSample({ kind, example }, false), Object.keys(operators) as Operator[]];
   expect(printCondition(editRow({ ...blankRow, value: "10115" }, { field: "customer.x" }, type, all))).toBe(source);
 });

@@ -51,7 +51,7 @@ export interface Row {
 }
 
 /** `happened("type", "30d")`, or its negation. */
-export interface History {
+export interface HistoryCondition {
   kind: "history";
   signal: string;
   happened: boolean;
@@ -74,7 +74,7 @@ export interface Group {
   items: Condition[];
 }
 
-export type Condition = Row | History | Expression | Group;
+export type Condition = Row | HistoryCondition | Expression | Group;
 
 export const symbols = { is: "==", is_not: "!=", at_least: ">=", at_most: "<=", greater: ">", less: "<" } as const;
 export const methods = {
@@ -102,7 +102,7 @@ export const isNumber = (text: string) => /^-?(?:0|[1-9]\d{0,14})(?:\.\d+)?$/.te
 export const isLiteral = (text: string) => isNumber(text) || text === "true" || text === "false";
 
 /** The source with strings and bracketed parts blanked out, or undefined if it is unbalanced or uses syntax we don't scan. */
-export function topLevel(source: string): string | undefined {
+export function maskNestedParts(source: string): string | undefined {
   if (/"""|'''|(?:^|[^\w"'])[rRbB]{1,2}["']/.test(source.replace(new RegExp(STRING, "g"), '" "'))) return undefined;
   if (/"""|'''/.test(source)) return undefined;
   const code = source.replace(new RegExp(STRING, "g"), (text) => "_".repeat(text.length));
@@ -118,7 +118,7 @@ export function topLevel(source: string): string | undefined {
   return depth === 0 ? result : undefined;
 }
 
-function split(source: string, outline: string, separator: string): string[] {
+function splitTopLevel(source: string, outline: string, separator: string): string[] {
   let from = 0;
   return outline.split(separator).map(({ length }) => {
     const part = source.slice(from, from + length).trim();
@@ -140,14 +140,14 @@ function parseDateRow(source: string): Row | undefined {
 function parsePart(source: string): Condition {
   const dated = parseDateRow(source);
   if (dated) return dated;
-  const outline = topLevel(source);
+  const outline = maskNestedParts(source);
   if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
   for (const [separator, match] of [
     ["||", "any"],
     ["&&", "all"],
   ] as const) {
     if (outline.includes(separator))
-      return { kind: "group", match, items: split(source, outline, separator).map(parsePart) };
+      return { kind: "group", match, items: splitTopLevel(source, outline, separator).map(parsePart) };
   }
   if (/^\(_+\)$/.test(outline)) {
     const inner = parsePart(source.slice(1, -1).trim());
@@ -174,7 +174,7 @@ export const emailVerbs = new Map([
 
 export const emailFilter = (field: "journey" | "template", name: string) => `signal.data.${field} == "${name}"`;
 
-function parseHistory(source: string): History | undefined {
+function parseHistory(source: string): HistoryCondition | undefined {
   const match =
     /^(!?)\s*happened\(\s*(["']?)([\p{L}\d_.-]*)\2\s*(?:,\s*(["']?)((?:\d+[smhdw])+)\4\s*)?(?:,\s*(signal\.data\.(?:journey|template) == "[\w.-]+"))?\)$/u.exec(
       source,
@@ -230,8 +230,8 @@ function parseRow(source: string): Row | undefined {
     const [field, list] = match;
     const operator = negated ? "not_in" : "in";
     if (list === undefined) return row(field, operator);
-    const outline = topLevel(list);
-    const items = outline === undefined ? [undefined] : split(list, outline, ",").map(parseLiteral);
+    const outline = maskNestedParts(list);
+    const items = outline === undefined ? [undefined] : splitTopLevel(list, outline, ",").map(parseLiteral);
     const values = items.flatMap((item) => (item && item.value !== "" && !item.value.includes(",") ? item.value : []));
     const quoted = items.filter((item) => item?.quoted).length;
     if (values.length < items.length || (quoted > 0 && quoted < items.length)) return undefined;

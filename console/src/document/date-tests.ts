@@ -1,8 +1,8 @@
 /** The expressions behind condition rows about dates. `now` stands alone on one side, as audiences require. */
 
-const quoted = (value: string) => value && `"${value}"`;
-const day = (value: string) => `timestamp(${quoted(value)})`;
-const span = (value: string) => `duration(${quoted(value)})`;
+const quote = (value: string) => value && `"${value}"`;
+const timestampLiteral = (value: string) => `timestamp(${quote(value)})`;
+const durationLiteral = (value: string) => `duration(${quote(value)})`;
 
 export const isDay = (text: string) => /^[12]\d{3}-/.test(text) && new Date(text).toJSON()?.slice(0, 10) === text;
 /** The next date, rather than 24 hours later, because clocks change. */
@@ -11,16 +11,22 @@ const dayAfter = (value: string) =>
 
 /** A date without a time is read as midnight, but lasts all day. */
 const isToday = (time: string) =>
-  `${time}.getHours() + ${time}.getMinutes() + ${time}.getSeconds() == 0 && ${time} + ${span("1d")} > now`;
+  `${time}.getHours() + ${time}.getMinutes() + ${time}.getSeconds() == 0 && ${time} + ${durationLiteral("1d")} > now`;
 
 export const dateTests = {
-  in_last: ["duration", (time, value) => `(${time} + ${span(value)} > now && ${time} <= now)`],
-  older: ["duration", (time, value) => `${time} + ${span(value)} <= now`],
-  in_next: ["duration", (time, value) => `(${time} - ${span(value)} <= now && (${time} > now || ${isToday(time)}))`],
-  later: ["duration", (time, value) => `${time} - ${span(value)} > now`],
-  on: ["day", (time, value) => `(${time} >= ${day(value)} && ${time} < ${day(dayAfter(value))})`],
-  before: ["day", (time, value) => `${time} < ${day(value)}`],
-  since: ["day", (time, value) => `${time} >= ${day(value)}`],
+  in_last: ["duration", (time, value) => `(${time} + ${durationLiteral(value)} > now && ${time} <= now)`],
+  older: ["duration", (time, value) => `${time} + ${durationLiteral(value)} <= now`],
+  in_next: [
+    "duration",
+    (time, value) => `(${time} - ${durationLiteral(value)} <= now && (${time} > now || ${isToday(time)}))`,
+  ],
+  later: ["duration", (time, value) => `${time} - ${durationLiteral(value)} > now`],
+  on: [
+    "day",
+    (time, value) => `(${time} >= ${timestampLiteral(value)} && ${time} < ${timestampLiteral(dayAfter(value))})`,
+  ],
+  before: ["day", (time, value) => `${time} < ${timestampLiteral(value)}`],
+  since: ["day", (time, value) => `${time} >= ${timestampLiteral(value)}`],
   past: ["none", (time) => `${time} <= now`],
   future: ["none", (time) => `${time} > now`],
 } satisfies Record<string, [operand: "duration" | "day" | "none", print: (time: string, value: string) => string]>;

@@ -3,15 +3,15 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
 import { describe, expect, test } from "vitest";
-import { apply } from "./changes";
+import { applyChanges } from "./changes";
 import type { Change } from "./changes";
-import { add, move, remove, rename, set, unset } from "./edit";
+import { addListItem, moveListItem, removeAtPath, renameStageInText, setAtPath, removeKey } from "./edit";
 import { valueOf } from "./nodes";
 import type { Branch, Node, Path, Value } from "./nodes";
 import { readTree } from "./tree";
 
 const examples = fileURLToPath(new URL("../../../examples", import.meta.url));
-const colour = readFileSync(join(examples, "colour/journey.yaml"), "utf8");
+const colourExample = readFileSync(join(examples, "colour/journey.yaml"), "utf8");
 
 /** The lines that an edit removed and added. */
 function difference(before: string, after: string): { gone: string[]; come: string[] } {
@@ -23,57 +23,81 @@ function difference(before: string, after: string): { gone: string[]; come: stri
   return { gone: a.slice(head, a.length - tail), come: b.slice(head, b.length - tail) };
 }
 
-const changed = (text: string, changes: Change[]) => difference(text, apply(text, changes));
+const changedLines = (text: string, changes: Change[]) => difference(text, applyChanges(text, changes));
 
 describe("the colour example", () => {
   test("a value changes within its line, and the comment beside it stays", () => {
-    expect(changed(colour, set(colour, ["stages", 0, "transitions", 1, "within"], "5d"))).toEqual({
+    expect(
+      changedLines(colourExample, setAtPath(colourExample, ["stages", 0, "transitions", 1, "within"], "5d")),
+    ).toEqual({
       gone: ["        within: 3d"],
       come: ["        within: 5d"],
     });
-    expect(changed(colour, set(colour, ["stages", 0, "transitions", 1, "absent"], "email.clicked"))).toEqual({
+    expect(
+      changedLines(colourExample, setAtPath(colourExample, ["stages", 0, "transitions", 1, "absent"], "email.clicked")),
+    ).toEqual({
       gone: ["        absent: email.opened                             # did not happen within"],
       come: ["        absent: email.clicked                             # did not happen within"],
     });
-    expect(set(colour, ["title"], "Quick loans")).toEqual([{ from: 31, to: 31, insert: "s" }]);
+    expect(setAtPath(colourExample, ["title"], "Quick loans")).toEqual([{ from: 31, to: 31, insert: "s" }]);
   });
 
-  test("a new key is put at its place among the others", () => {
-    expect(changed(colour, set(colour, ["stages", 0, "title"], "Applied"))).toEqual({
+  test("a new key is inserted in the conventional order", () => {
+    expect(changedLines(colourExample, setAtPath(colourExample, ["stages", 0, "title"], "Applied"))).toEqual({
       gone: [],
       come: ["    title: Applied"],
     });
-    expect(changed(colour, set(colour, ["stages", 1, "transitions", 1, "when"], 'customer.country == "NL"'))).toEqual({
+    expect(
+      changedLines(
+        colourExample,
+        setAtPath(colourExample, ["stages", 1, "transitions", 1, "when"], 'customer.country == "NL"'),
+      ),
+    ).toEqual({
       gone: ["      - { to: abandoned, after: 11d }"],
       come: ['      - { to: abandoned, after: 11d, when: customer.country == "NL" }'],
     });
-    expect(changed(colour, set(colour, ["stages", 3, "stalled_after"], "7d"))).toEqual({
+    expect(changedLines(colourExample, setAtPath(colourExample, ["stages", 3, "stalled_after"], "7d"))).toEqual({
       gone: [],
       come: ["    stalled_after: 7d"],
     });
   });
 
-  test("a key goes with its line", () => {
-    expect(changed(colour, unset(colour, ["stages", 0, "transitions", 0, "when"]))).toEqual({
+  test("removing a key removes its line", () => {
+    expect(changedLines(colourExample, removeKey(colourExample, ["stages", 0, "transitions", 0, "when"]))).toEqual({
       gone: ['        when: customer.country in ["NL", "BE"]           # what is known'],
       come: [],
     });
-    expect(changed(colour, unset(colour, ["stages", 2, "transitions", 0, "within"]))).toEqual({
+    expect(changedLines(colourExample, removeKey(colourExample, ["stages", 2, "transitions", 0, "within"]))).toEqual({
       gone: ["      - { to: live, all: [desk.check.passed, books.account.opened], within: 30d }"],
       come: ["      - { to: live, all: [desk.check.passed, books.account.opened] }"],
     });
   });
 
-  test("a new way is written as its neighbours are", () => {
-    expect(changed(colour, add(colour, ["stages", 1, "transitions"], 2, { to: "live", on: "x.y" }))).toEqual({
+  test("a new transition is formatted like its neighbours", () => {
+    expect(
+      changedLines(
+        colourExample,
+        addListItem(colourExample, ["stages", 1, "transitions"], 2, { to: "live", on: "x.y" }),
+      ),
+    ).toEqual({
       gone: [],
       come: ["      - { to: live, on: x.y }"],
     });
-    expect(changed(colour, add(colour, ["stages", 0, "transitions"], 2, { to: "live", on: ["x.y", "z"] }))).toEqual({
+    expect(
+      changedLines(
+        colourExample,
+        addListItem(colourExample, ["stages", 0, "transitions"], 2, { to: "live", on: ["x.y", "z"] }),
+      ),
+    ).toEqual({
       gone: [],
       come: ["      - to: live", "        on: [x.y, z]"],
     });
-    expect(changed(colour, add(colour, ["stages", 4, "transitions"], 0, { to: "live", after: "3d" }))).toEqual({
+    expect(
+      changedLines(
+        colourExample,
+        addListItem(colourExample, ["stages", 4, "transitions"], 0, { to: "live", after: "3d" }),
+      ),
+    ).toEqual({
       gone: [],
       come: ["    transitions:", "      - to: live", "        after: 3d"]
         .slice(0, 1)
@@ -81,31 +105,33 @@ describe("the colour example", () => {
     });
   });
 
-  test("a new stage", () => {
+  test("adding a stage inserts only its own lines", () => {
     const stage = { stage: "reminded", transitions: [{ to: "live", on: "a.b" }] };
-    expect(changed(colour, add(colour, ["stages"], 2, stage))).toEqual({
+    expect(changedLines(colourExample, addListItem(colourExample, ["stages"], 2, stage))).toEqual({
       gone: [],
       come: ["  - stage: reminded", "    transitions:", "      - { to: live, on: a.b }"],
     });
-    expect(changed(colour, add(colour, ["stages"], 7, { stage: "refused", end: "lost" }))).toEqual({
+    expect(
+      changedLines(colourExample, addListItem(colourExample, ["stages"], 7, { stage: "refused", end: "lost" })),
+    ).toEqual({
       gone: [],
       come: ["  - stage: refused", "    end: lost"],
     });
   });
 
-  test("precedence", () => {
-    const after = apply(colour, move(colour, ["stages", 0, "transitions", 1], 0));
-    expect(after.split("\n").toSorted()).toEqual(colour.split("\n").toSorted());
+  test("moving a transition reorders lines without changing them", () => {
+    const after = applyChanges(colourExample, moveListItem(colourExample, ["stages", 0, "transitions", 1], 0));
+    expect(after.split("\n").toSorted()).toEqual(colourExample.split("\n").toSorted());
     expect(parse(after).stages[0].transitions.map((t: { to: string }) => t.to)).toEqual([
       "nudged",
       "documents_submitted",
     ]);
   });
 
-  test("another name, wherever it is named", () => {
-    const after = apply(colour, rename(colour, "abandoned", "given_up"));
-    expect(difference(colour, after).gone.length).toBeGreaterThan(0);
-    expect(after.split("\n").filter((l, i) => l !== colour.split("\n")[i])).toEqual([
+  test("renaming a stage updates its references", () => {
+    const after = applyChanges(colourExample, renameStageInText(colourExample, "abandoned", "given_up"));
+    expect(difference(colourExample, after).gone.length).toBeGreaterThan(0);
+    expect(after.split("\n").filter((l, i) => l !== colourExample.split("\n")[i])).toEqual([
       "      - { after: 14d, move: given_up }",
       "      - { to: given_up, after: 11d }",
       "      - { to: given_up, on: crm.lead.lost }",
@@ -114,11 +140,11 @@ describe("the colour example", () => {
   });
 });
 
-const after = apply;
+const textAfter = applyChanges;
 
-describe("ways of writing", () => {
+describe("formatting styles", () => {
   test("a text is quoted only where it would be misread", () => {
-    const printed = (value: Value) => after("a: 1\n", set("a: 1\n", ["a"], value)).slice(3, -1);
+    const printed = (value: Value) => textAfter("a: 1\n", setAtPath("a: 1\n", ["a"], value)).slice(3, -1);
     expect(printed("Quick loan")).toBe("Quick loan");
     expect(printed('signal.data.form == "loan"')).toBe('signal.data.form == "loan"');
     expect(printed("no")).toBe("no");
@@ -132,47 +158,51 @@ describe("ways of writing", () => {
     expect(printed("-3d")).toBe("-3d");
     expect(printed(" x")).toBe('" x"');
     expect(printed("one\ntwo\n")).toBe("|\n  one\n  two");
-    expect(after("{ a: 1 }", set("{ a: 1 }", ["a"], "x, y"))).toBe('{ a: "x, y" }');
+    expect(textAfter("{ a: 1 }", setAtPath("{ a: 1 }", ["a"], "x, y"))).toBe('{ a: "x, y" }');
   });
 
-  test("comments go with what they are about", () => {
+  test("comments stay with the item that they describe", () => {
     const text = "list:\n  # about one\n  - one\n\n  # about two\n  - two # beside two\n    # in two\n  - three\n";
-    expect(after(text, move(text, ["list", 1], 0))).toBe(
+    expect(textAfter(text, moveListItem(text, ["list", 1], 0))).toBe(
       "list:\n  # about two\n  - two # beside two\n    # in two\n\n  # about one\n  - one\n  - three\n",
     );
-    expect(after(text, remove(text, ["list", 1]))).toBe("list:\n  # about one\n  - one\n\n  - three\n");
-    expect(after(text, set(text, ["list", 1], "2 times"))).toBe(text.replace("- two", "- 2 times"));
+    expect(textAfter(text, removeAtPath(text, ["list", 1]))).toBe("list:\n  # about one\n  - one\n\n  - three\n");
+    expect(textAfter(text, setAtPath(text, ["list", 1], "2 times"))).toBe(text.replace("- two", "- 2 times"));
   });
 
-  test("comments in brackets", () => {
+  test("comments in a flow list stay with their items through edits", () => {
     const text = "list: [\n  a, # one\n  b, # two\n  c  # three\n]\n";
-    expect(after(text, move(text, ["list", 2], 0))).toBe("list: [\n  c,  # three\n  a, # one\n  b # two\n]\n");
-    expect(parse(after(text, remove(text, ["list", 2])))).toEqual({ list: ["a", "b"] });
-    expect(after(text, add(text, ["list"], 1, "x"))).toBe("list: [\n  a, # one\n  x,\n  b, # two\n  c  # three\n]\n");
+    expect(textAfter(text, moveListItem(text, ["list", 2], 0))).toBe(
+      "list: [\n  c,  # three\n  a, # one\n  b # two\n]\n",
+    );
+    expect(parse(textAfter(text, removeAtPath(text, ["list", 2])))).toEqual({ list: ["a", "b"] });
+    expect(textAfter(text, addListItem(text, ["list"], 1, "x"))).toBe(
+      "list: [\n  a, # one\n  x,\n  b, # two\n  c  # three\n]\n",
+    );
   });
 
-  test("empty lines between stages", () => {
+  test("adding a stage keeps the blank lines between stages", () => {
     const text = "stages:\n- stage: a\n\n- stage: b\n";
-    expect(after(text, add(text, ["stages"], 2, { stage: "c" }))).toBe(
+    expect(textAfter(text, addListItem(text, ["stages"], 2, { stage: "c" }))).toBe(
       "stages:\n- stage: a\n\n- stage: b\n\n- stage: c\n",
     );
-    expect(after(text, add(text, ["stages"], 0, { stage: "c" }))).toBe(
+    expect(textAfter(text, addListItem(text, ["stages"], 0, { stage: "c" }))).toBe(
       "stages:\n- stage: c\n\n- stage: a\n\n- stage: b\n",
     );
-    expect(after(text, set(text, ["stages", 0, "transitions"], [{ to: "b" }]))).toBe(
+    expect(textAfter(text, setAtPath(text, ["stages", 0, "transitions"], [{ to: "b" }]))).toBe(
       "stages:\n- stage: a\n  transitions:\n  - { to: b }\n\n- stage: b\n",
     );
   });
 
-  test("one deadline becomes a list", () => {
+  test("a single deadline becomes a list when another is added", () => {
     const block = "deadline:\n  after: 3d # three\n  move: x\nstages: []\n";
-    expect(after(block, add(block, ["deadline"], 1, { after: "5d", move: "y" }))).toBe(
+    expect(textAfter(block, addListItem(block, ["deadline"], 1, { after: "5d", move: "y" }))).toBe(
       "deadline:\n  - after: 3d # three\n    move: x\n  - after: 5d\n    move: y\nstages: []\n",
     );
-    expect(after("on: a.b # x\n", add("on: a.b # x\n", ["on"], 1, "c.d"))).toBe("on: [a.b, c.d] # x\n");
+    expect(textAfter("on: a.b # x\n", addListItem("on: a.b # x\n", ["on"], 1, "c.d"))).toBe("on: [a.b, c.d] # x\n");
   });
 
-  test("JSON stays JSON", () => {
+  test("an edited JSON document is still JSON", () => {
     const text = JSON.stringify(
       {
         journey: "a",
@@ -185,42 +215,44 @@ describe("ways of writing", () => {
       2,
     );
     const steps = [
-      (t: string) => add(t, ["stages"], 1, { stage: "d" }),
-      (t: string) => set(t, ["stages", 0, "title"], 'say "b"'),
-      (t: string) => rename(t, "c", "done"),
-      (t: string) => remove(t, ["stages", 2, "end"]),
-      (t: string) => move(t, ["stages", 2], 0),
+      (t: string) => addListItem(t, ["stages"], 1, { stage: "d" }),
+      (t: string) => setAtPath(t, ["stages", 0, "title"], 'say "b"'),
+      (t: string) => renameStageInText(t, "c", "done"),
+      (t: string) => removeAtPath(t, ["stages", 2, "end"]),
+      (t: string) => moveListItem(t, ["stages", 2], 0),
     ];
-    const end = steps.reduce((t, step) => apply(t, step(t)), text);
+    const end = steps.reduce((t, step) => applyChanges(t, step(t)), text);
     expect(JSON.parse(end)).toEqual({
       journey: "a",
       stages: [{ stage: "done" }, { stage: "b", title: 'say "b"', transitions: [{ to: "done" }] }, { stage: "d" }],
     });
   });
 
-  test("lines that end as on Windows", () => {
+  test("edits preserve CRLF line endings", () => {
     const text = "stages:\r\n  - stage: a # x\r\n  - stage: b\r\n";
-    expect(after(text, add(text, ["stages"], 1, { stage: "c" }))).toBe(
+    expect(textAfter(text, addListItem(text, ["stages"], 1, { stage: "c" }))).toBe(
       "stages:\r\n  - stage: a # x\r\n  - stage: c\r\n  - stage: b\r\n",
     );
-    expect(after(text, move(text, ["stages", 0], 1))).toBe("stages:\r\n  - stage: b\r\n  - stage: a # x\r\n");
-    expect(after(text, remove(text, ["stages", 1]))).toBe("stages:\r\n  - stage: a # x\r\n");
+    expect(textAfter(text, moveListItem(text, ["stages", 0], 1))).toBe(
+      "stages:\r\n  - stage: b\r\n  - stage: a # x\r\n",
+    );
+    expect(textAfter(text, removeAtPath(text, ["stages", 1]))).toBe("stages:\r\n  - stage: a # x\r\n");
   });
 
-  test("conditions that name a stage", () => {
+  test("renaming a stage updates conditions on execution.stage, but not other strings", () => {
     const text = `stages: [{ stage: a, transitions: [{ to: b, when: "execution.stage == \\"a\\" || vars.x == 'a'" }] }]`;
-    expect(after(text, rename(text, "a", "long"))).toBe(
+    expect(textAfter(text, renameStageInText(text, "a", "long"))).toBe(
       `stages: [{ stage: long, transitions: [{ to: b, when: "execution.stage == \\"long\\" || vars.x == 'a'" }] }]`,
     );
   });
 
-  test("what cannot be read is left alone", () => {
+  test("edits leave unparsable text unchanged", () => {
     for (const text of ["a: [", "", "a: &x 1\nb: *x\n"]) {
-      expect(set(text, ["a"], 1)).toEqual([]);
-      expect(rename(text, "a", "b")).toEqual([]);
+      expect(setAtPath(text, ["a"], 1)).toEqual([]);
+      expect(renameStageInText(text, "a", "b")).toEqual([]);
     }
-    expect(set("a: 1\n", ["a", "b"], 1)).toEqual([]);
-    expect(move("a: 1\n", ["a"], 1)).toEqual([]);
+    expect(setAtPath("a: 1\n", ["a", "b"], 1)).toEqual([]);
+    expect(moveListItem("a: 1\n", ["a"], 1)).toEqual([]);
   });
 });
 
@@ -246,8 +278,8 @@ function journeys(): [string, string][] {
     .join("");
   [...language.matchAll(/```yaml\n([\s\S]*?)```/g)].forEach((m, i) => found.push([`the manual, ${i}`, m[1] ?? ""]));
   found.push(
-    ["colour as JSON", JSON.stringify(parse(colour), null, 2)],
-    ["colour on one line", JSON.stringify(parse(colour))],
+    ["colour as JSON", JSON.stringify(parse(colourExample), null, 2)],
+    ["colour on one line", JSON.stringify(parse(colourExample))],
   );
   return found;
 }
@@ -289,7 +321,7 @@ const VALUES: Value[] = [
 ];
 
 /** The reference model: applies an edit to plain values, giving what the edited text must parse to. */
-function model(
+function applyToModel(
   root: Value,
   path: Path,
   act: (holder: Record<string, Value> | Value[], key: string | number) => void,
@@ -311,94 +343,90 @@ function tree(text: string) {
 const asJson = (text: string) => JSON.stringify(parse(text));
 
 describe.each(journeys())("%s", (_, text) => {
-  test(
-    "after any operations the text reads as the model says, and other lines are the same",
-    { timeout: 600_000 },
-    () => {
-      const next = random(text.length + Number(process.env.SEED ?? 0));
-      const pick = <T>(list: T[]): T => list[next(list.length)] as T;
-      for (let run = 0; run < RUNS; run += 1) {
-        let now = text;
-        for (let step = 0; step < 6; step += 1) {
-          const { root } = tree(now);
-          const before = valueOf(root);
-          expect(before).toEqual(parse(now));
-          const all = paths(root);
-          if (all.length === 0) break;
-          const path = pick(all);
-          const last = path[path.length - 1];
-          const parentPath = path.slice(0, -1);
-          const parent = parentPath.reduce<Node>(
-            (n, s) => (n as Branch).items.find((item, i) => (item.key ?? i) === s)?.value ?? n,
-            root,
-          ) as Branch;
-          const value = pick(VALUES);
-          let changes: Change[];
-          let wanted: Value;
-          const kind = next(5);
-          if (kind === 0) {
-            changes = set(now, path, value);
-            wanted = model(before, path, (h, k) => {
-              (h as Value[])[k as number] = value;
-            });
-          } else if (kind === 1 && typeof last === "string") {
-            changes = set(now, [...parentPath, `fresh${run}_${step}`], value);
-            wanted = model(before, path, (h) => {
-              (h as Record<string, Value>)[`fresh${run}_${step}`] = value;
-            });
-          } else if (kind === 2 && typeof last === "number") {
-            const to = next(parent.items.length + 1);
-            changes = add(now, parentPath, to, value);
-            wanted = model(before, path, (h) => {
-              (h as Value[]).splice(to, 0, value);
-            });
-          } else if (kind === 3 && typeof last === "number") {
-            const to = next(parent.items.length);
-            changes = move(now, path, to);
-            wanted = model(before, path, (h) => {
-              (h as Value[]).splice(to, 0, ...(h as Value[]).splice(last, 1));
-            });
-          } else {
-            changes = remove(now, path);
-            wanted = model(before, path, (h, k) => {
-              if (Array.isArray(h)) h.splice(k as number, 1);
-              else delete h[k as string];
-            });
-          }
-          const after = apply(now, changes);
-          const context = `${["set", "fresh", "add", "move", "remove"][kind]} ${path.join(".")} ${JSON.stringify(value)}\n${now}\n=>\n${after}`;
-          expect(valueOf(tree(after).root), context).toEqual(wanted);
-          // Text outside the edited map or list must not change.
-          const [first, end] = [
-            parent.items[0]?.head ?? parent.from,
-            Math.max(parent.to, parent.items[parent.items.length - 1]?.tail ?? 0),
-          ];
-          for (const change of changes) {
-            expect(change.from, context).toBeGreaterThanOrEqual(parent.items.length > 1 ? first : 0);
-            expect(change.to, context).toBeLessThanOrEqual(parent.items.length > 1 ? end + 1 : now.length);
-          }
-          const others = now
-            .split("\n")
-            .filter((line) => line.trim() !== "" && !spanOfItem(now, parent, last).includes(line));
-          // Removing the first key of a list item moves the dash to the next key.
-          const left = new Set(
-            after.split("\n").flatMap((line) => [line, line.replace(/^[ -]+/, (dashes) => " ".repeat(dashes.length))]),
-          );
-          if (!parent.flow)
-            expect(
-              others.filter((line) => !left.has(line)),
-              context,
-            ).toEqual([]);
-          now = after;
+  test("random edits match the reference model and leave other lines unchanged", { timeout: 600_000 }, () => {
+    const next = random(text.length + Number(process.env.SEED ?? 0));
+    const pick = <T>(list: T[]): T => list[next(list.length)] as T;
+    for (let run = 0; run < RUNS; run += 1) {
+      let now = text;
+      for (let step = 0; step < 6; step += 1) {
+        const { root } = tree(now);
+        const before = valueOf(root);
+        expect(before).toEqual(parse(now));
+        const all = paths(root);
+        if (all.length === 0) break;
+        const path = pick(all);
+        const last = path[path.length - 1];
+        const parentPath = path.slice(0, -1);
+        const parent = parentPath.reduce<Node>(
+          (n, s) => (n as Branch).items.find((item, i) => (item.key ?? i) === s)?.value ?? n,
+          root,
+        ) as Branch;
+        const value = pick(VALUES);
+        let changes: Change[];
+        let wanted: Value;
+        const kind = next(5);
+        if (kind === 0) {
+          changes = setAtPath(now, path, value);
+          wanted = applyToModel(before, path, (h, k) => {
+            (h as Value[])[k as number] = value;
+          });
+        } else if (kind === 1 && typeof last === "string") {
+          changes = setAtPath(now, [...parentPath, `fresh${run}_${step}`], value);
+          wanted = applyToModel(before, path, (h) => {
+            (h as Record<string, Value>)[`fresh${run}_${step}`] = value;
+          });
+        } else if (kind === 2 && typeof last === "number") {
+          const to = next(parent.items.length + 1);
+          changes = addListItem(now, parentPath, to, value);
+          wanted = applyToModel(before, path, (h) => {
+            (h as Value[]).splice(to, 0, value);
+          });
+        } else if (kind === 3 && typeof last === "number") {
+          const to = next(parent.items.length);
+          changes = moveListItem(now, path, to);
+          wanted = applyToModel(before, path, (h) => {
+            (h as Value[]).splice(to, 0, ...(h as Value[]).splice(last, 1));
+          });
+        } else {
+          changes = removeAtPath(now, path);
+          wanted = applyToModel(before, path, (h, k) => {
+            if (Array.isArray(h)) h.splice(k as number, 1);
+            else delete h[k as string];
+          });
         }
+        const after = applyChanges(now, changes);
+        const context = `${["set", "fresh", "add", "move", "remove"][kind]} ${path.join(".")} ${JSON.stringify(value)}\n${now}\n=>\n${after}`;
+        expect(valueOf(tree(after).root), context).toEqual(wanted);
+        // Text outside the edited map or list must not change.
+        const [first, end] = [
+          parent.items[0]?.head ?? parent.from,
+          Math.max(parent.to, parent.items[parent.items.length - 1]?.tail ?? 0),
+        ];
+        for (const change of changes) {
+          expect(change.from, context).toBeGreaterThanOrEqual(parent.items.length > 1 ? first : 0);
+          expect(change.to, context).toBeLessThanOrEqual(parent.items.length > 1 ? end + 1 : now.length);
+        }
+        const others = now
+          .split("\n")
+          .filter((line) => line.trim() !== "" && !spanOfItem(now, parent, last).includes(line));
+        // Removing the first key of a list item moves the dash to the next key.
+        const left = new Set(
+          after.split("\n").flatMap((line) => [line, line.replace(/^[ -]+/, (dashes) => " ".repeat(dashes.length))]),
+        );
+        if (!parent.flow)
+          expect(
+            others.filter((line) => !left.has(line)),
+            context,
+          ).toEqual([]);
+        now = after;
       }
-    },
-  );
+    }
+  });
 
-  test("a stage that gets another name gets it everywhere", () => {
+  test("renaming any stage updates all of its references", () => {
     const data = parse(text) as { stages?: { stage: string }[] };
     for (const { stage } of data.stages ?? []) {
-      const after = apply(text, rename(text, stage, "another_name"));
+      const after = applyChanges(text, renameStageInText(text, stage, "another_name"));
       expect(asJson(after)).toBe(
         asJson(text).replaceAll(new RegExp(`("(?:stage|to|move)":)"${stage}"`, "g"), '$1"another_name"'),
       );

@@ -2,23 +2,23 @@
  * The six editing operations on a journey's text. Each is a pure function that returns minimal changes, so the rest of
  * the text keeps its formatting. Unparsable text or an invalid path yields no changes.
  */
-import { Steps, trimmed } from "./changes";
+import { ChangeComposer, trimChange } from "./changes";
 import type { Change } from "./changes";
-import { brief, flow, items as printed, pair, text as quoted, value as print } from "./print";
+import { fitsOneLine, printFlow, printItems, printPair, printString, printValue } from "./print";
 import type { Style } from "./print";
-import { find, nodeAt, valueOf } from "./nodes";
+import { findItem, nodeAt, valueOf } from "./nodes";
 import type { Branch, Item, Leaf, Node, Path, Value } from "./nodes";
 import { lineEnd, lineStart, readTree } from "./tree";
 import type { Tree } from "./tree";
 
-const NONE: Change[] = [];
+const NO_CHANGES: Change[] = [];
 
 function edit(text: string, change: (tree: Tree, style: Style) => Change[]): Change[] {
   const read = readTree(text);
-  if ("unreadable" in read) return NONE;
+  if ("unreadable" in read) return NO_CHANGES;
   return change(read.tree, styleOf(read.tree))
     .toSorted((a, b) => a.from - b.from || a.to - b.to)
-    .flatMap((c) => trimmed(text, c));
+    .flatMap((c) => trimChange(text, c));
 }
 
 /** How far the text indents maps and lists below their keys. */
@@ -41,24 +41,24 @@ const isBranch = (value: Value): value is Value[] | { [key: string]: Value } =>
   value !== null && typeof value === "object";
 
 /** Sets the value of a key or list item, and creates any missing parent maps. */
-export function set(text: string, path: Path, value: Value): Change[] {
+export function setAtPath(text: string, path: Path, value: Value): Change[] {
   return edit(text, (tree, style) => {
-    const found = find(tree.root, path);
+    const found = findItem(tree.root, path);
     if (found) return replace(tree, found.item, found.parent, value, style, text);
     const key = path[path.length - 1];
     const above = path.slice(0, -1);
     const parent = nodeAt(tree.root, above);
-    if (typeof key !== "string") return NONE;
+    if (typeof key !== "string") return NO_CHANGES;
     if (parent?.kind === "map") return insertKey(tree, parent, above, key, value, style);
     if (parent?.kind === "list" || (parent?.kind === "leaf" && parent.value !== null) || above.length === 0)
-      return NONE;
-    return set(text, above, { [key]: value });
+      return NO_CHANGES;
+    return setAtPath(text, above, { [key]: value });
   });
 }
 
 function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: Style, text: string): Change[] {
   const old = item.value;
-  if (same(valueOf(old), value)) return NONE;
+  if (isSameValue(valueOf(old), value)) return NO_CHANGES;
   const lines = old.kind !== "leaf" && !old.flow;
   if (
     isBranch(value) &&
@@ -74,10 +74,10 @@ function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: St
       {
         from: old.from,
         to: old.to,
-        insert: (old.from === item.after && item.key !== undefined ? " " : "") + flow(value, style),
+        insert: (old.from === item.after && item.key !== undefined ? " " : "") + printFlow(value, style),
       },
     ];
-  const insert = print(value, item.column, style, item.key === undefined ? "item" : "key");
+  const insert = printValue(value, item.column, style, item.key === undefined ? "item" : "key");
   if (!lines) {
     // The old value is on its key's line. Keep any trailing comment.
     const from = old.kind === "leaf" && old.raw === "" ? item.after : old.from;
@@ -104,7 +104,7 @@ const size = (value: Value) => (Array.isArray(value) ? value.length : isBranch(v
 
 /** Updates a map key by key, or a list item by item, so that unchanged parts keep their formatting. */
 function merge(text: string, path: Path, value: Value): Change[] {
-  const steps = new Steps(text);
+  const steps = new ChangeComposer(text);
   const now = () => {
     const read = readTree(steps.text);
     return "tree" in read ? valueOf(nodeAt(read.tree.root, path)) : null;
@@ -112,20 +112,22 @@ function merge(text: string, path: Path, value: Value): Change[] {
   const old = now();
   if (Array.isArray(old) && Array.isArray(value)) {
     let head = 0;
-    while (head < Math.min(old.length, value.length) && same(old[head], value[head])) head += 1;
+    while (head < Math.min(old.length, value.length) && isSameValue(old[head], value[head])) head += 1;
     let tail = 0;
     while (
       tail < Math.min(old.length, value.length) - head &&
-      same(old[old.length - 1 - tail], value[value.length - 1 - tail])
+      isSameValue(old[old.length - 1 - tail], value[value.length - 1 - tail])
     )
       tail += 1;
     const both = Math.min(old.length, value.length) - head - tail;
-    for (let i = head; i < head + both; i += 1) steps.do((t) => set(t, [...path, i], value[i] ?? null));
-    for (let i = old.length - tail - 1; i >= head + both; i -= 1) steps.do((t) => remove(t, [...path, i]));
-    for (let i = head + both; i < value.length - tail; i += 1) steps.do((t) => add(t, path, i, value[i] ?? null));
+    for (let i = head; i < head + both; i += 1) steps.do((t) => setAtPath(t, [...path, i], value[i] ?? null));
+    for (let i = old.length - tail - 1; i >= head + both; i -= 1) steps.do((t) => removeAtPath(t, [...path, i]));
+    for (let i = head + both; i < value.length - tail; i += 1)
+      steps.do((t) => addListItem(t, path, i, value[i] ?? null));
   } else if (isBranch(old) && !Array.isArray(old) && isBranch(value) && !Array.isArray(value)) {
-    for (const [key, v] of Object.entries(value)) steps.do((t) => set(t, [...path, key], v));
-    for (const key of Object.keys(old)) if (!Object.hasOwn(value, key)) steps.do((t) => remove(t, [...path, key]));
+    for (const [key, v] of Object.entries(value)) steps.do((t) => setAtPath(t, [...path, key], v));
+    for (const key of Object.keys(old))
+      if (!Object.hasOwn(value, key)) steps.do((t) => removeAtPath(t, [...path, key]));
   }
   return steps.changes();
 }
@@ -146,17 +148,17 @@ function pathOf(root: Node, wanted: Item): Path {
   return seek(root, []) ?? [];
 }
 
-export function same(a: Value | undefined, b: Value | undefined): boolean {
+export function isSameValue(a: Value | undefined, b: Value | undefined): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined || !isBranch(a) || !isBranch(b) || Array.isArray(a) !== Array.isArray(b))
     return false;
   const [x, y] = [a as Record<string, Value>, b as Record<string, Value>];
   const keys = Object.keys(x);
-  return keys.length === Object.keys(y).length && keys.every((k) => Object.hasOwn(y, k) && same(x[k], y[k]));
+  return keys.length === Object.keys(y).length && keys.every((k) => Object.hasOwn(y, k) && isSameValue(x[k], y[k]));
 }
 
 /** The conventional order of keys, which decides where a new key is inserted. */
-const ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline" | "repeat", readonly string[]> = {
+const KEY_ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline" | "repeat", readonly string[]> = {
   journey: [
     "journey",
     "title",
@@ -217,20 +219,20 @@ const ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline" | "
   repeat: ["every", "at_most", "do"],
 };
 
-function orderAt(path: Path): readonly string[] {
+function keyOrderAt(path: Path): readonly string[] {
   const names = path.filter((step) => typeof step === "string");
-  if (path.length === 0) return ORDER.journey;
+  if (path.length === 0) return KEY_ORDER.journey;
   const last = names[names.length - 1];
-  if (names.length === 1 && last === "stages") return ORDER.stage;
-  if (names.length === 1 && (last === "entry" || last === "exit")) return ORDER.rule;
-  if (last === "deadline" && (names.length === 1 || names[0] === "stages")) return ORDER.deadline;
-  if (names.length === 2 && names[0] === "stages" && last === "transitions") return ORDER.transition;
-  if (names.length === 2 && names[0] === "stages" && last === "repeat") return ORDER.repeat;
+  if (names.length === 1 && last === "stages") return KEY_ORDER.stage;
+  if (names.length === 1 && (last === "entry" || last === "exit")) return KEY_ORDER.rule;
+  if (last === "deadline" && (names.length === 1 || names[0] === "stages")) return KEY_ORDER.deadline;
+  if (names.length === 2 && names[0] === "stages" && last === "transitions") return KEY_ORDER.transition;
+  if (names.length === 2 && names[0] === "stages" && last === "repeat") return KEY_ORDER.repeat;
   return [];
 }
 
 function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: Value, style: Style): Change[] {
-  const order = orderAt(path);
+  const order = keyOrderAt(path);
   const rank = order.indexOf(key);
   let at = parent.items.length;
   if (rank >= 0) {
@@ -242,12 +244,14 @@ function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: V
     parent,
     at,
     (column) =>
-      parent.flow ? `${quoted(key, true, style.json)}: ${flow(value, style)}` : pair(key, value, column, style),
+      parent.flow
+        ? `${printString(key, true, style.json)}: ${printFlow(value, style)}`
+        : printPair(key, value, column, style),
     style,
   );
 }
 
-const at = (place: number, insert: string): Change[] => [{ from: place, to: place, insert }];
+const insertionAt = (place: number, insert: string): Change[] => [{ from: place, to: place, insert }];
 
 /** Inserts an item, formatted like its siblings. */
 function insert(tree: Tree, parent: Branch, index: number, write: (column: number) => string, style: Style): Change[] {
@@ -265,8 +269,8 @@ function insert(tree: Tree, parent: Branch, index: number, write: (column: numbe
       neighbour.ownLine && (parent.items.length === 1 || parent.items.every((i) => i.ownLine))
         ? `,${eol}${indent}`
         : ", ";
-    if (next) return at(next.head, write(0) + apart);
-    return at(neighbour.to, apart + write(0));
+    if (next) return insertionAt(next.head, write(0) + apart);
+    return insertionAt(neighbour.to, apart + write(0));
   }
   // Match the number of blank lines between the neighbouring items.
   const two =
@@ -277,40 +281,42 @@ function insert(tree: Tree, parent: Branch, index: number, write: (column: numbe
   const lines = gap.trim() === "" ? Math.max(1, gap.split("\n").length - 1) : 1;
   const apart = eol.repeat(lines) + indent;
   const column = neighbour.column;
-  return before ? at(before.tail, apart + write(column)) : at(next?.head ?? parent.from, write(column) + apart);
+  return before
+    ? insertionAt(before.tail, apart + write(column))
+    : insertionAt(next?.head ?? parent.from, write(column) + apart);
 }
 
 /** Removes a key from its map. */
-export const unset = (text: string, path: Path): Change[] =>
-  typeof path[path.length - 1] === "string" ? remove(text, path) : NONE;
+export const removeKey = (text: string, path: Path): Change[] =>
+  typeof path[path.length - 1] === "string" ? removeAtPath(text, path) : NO_CHANGES;
 
 /** Puts an item into a list, before the one that is at `index` now. A single value, `on: a`, becomes a list. */
-export function add(text: string, path: Path, index: number, value: Value): Change[] {
+export function addListItem(text: string, path: Path, index: number, value: Value): Change[] {
   const read = readTree(text);
-  if ("unreadable" in read) return NONE;
+  if ("unreadable" in read) return NO_CHANGES;
   const list = nodeAt(read.tree.root, path);
-  if (!list || (list.kind === "leaf" && list.value === null)) return set(text, path, [value]);
+  if (!list || (list.kind === "leaf" && list.value === null)) return setAtPath(text, path, [value]);
   if (list.kind !== "list") {
-    return new Steps(text)
-      .do((t) => intoList(t, path))
-      .do((t) => add(t, path, index, value))
+    return new ChangeComposer(text)
+      .do((t) => wrapInList(t, path))
+      .do((t) => addListItem(t, path, index, value))
       .changes();
   }
   return edit(text, (tree, style) => {
     const at = Math.max(0, Math.min(index, list.items.length));
-    if (list.items.length === 0) return set(text, path, [value]);
+    if (list.items.length === 0) return setAtPath(text, path, [value]);
     return insert(
       tree,
       list,
       at,
       (column) => {
-        if (list.flow) return flow(value, style);
+        if (list.flow) return printFlow(value, style);
         const like = list.items[at - 1]?.value ?? list.items[at]?.value;
         const inLines = isBranch(value) && like !== undefined && like.kind !== "leaf" && !like.flow;
-        if (isBranch(value) && size(value) > 0 && !inLines && !style.json && !brief(value, column, style)) {
-          return printed([value], column, style).join("");
+        if (isBranch(value) && size(value) > 0 && !inLines && !style.json && !fitsOneLine(value, column, style)) {
+          return printItems([value], column, style).join("");
         }
-        return `-${print(value, column, style, "item", inLines)}`;
+        return `-${printValue(value, column, style, "item", inLines)}`;
       },
       style,
     );
@@ -318,10 +324,10 @@ export function add(text: string, path: Path, index: number, value: Value): Chan
 }
 
 /** `deadline: { … }` becomes a list of one. */
-function intoList(text: string, path: Path): Change[] {
+function wrapInList(text: string, path: Path): Change[] {
   return edit(text, (tree) => {
-    const item = find(tree.root, path)?.item;
-    if (!item) return NONE;
+    const item = findItem(tree.root, path)?.item;
+    if (!item) return NO_CHANGES;
     const { value } = item;
     if (value.kind === "leaf" || value.flow)
       return [
@@ -337,17 +343,17 @@ function intoList(text: string, path: Path): Change[] {
 }
 
 /** Takes an item out of its list, or a key out of its map, with the comment right above it. */
-export function remove(text: string, path: Path): Change[] {
+export function removeAtPath(text: string, path: Path): Change[] {
   return edit(text, (tree, style) => {
-    const found = find(tree.root, path);
-    if (!found) return NONE;
+    const found = findItem(tree.root, path);
+    if (!found) return NO_CHANGES;
     const { item, parent, index } = found;
     const before = parent.items[index - 1];
     const next = parent.items[index + 1];
     if (!before && !next) {
       if (parent.flow) return [{ from: parent.from + 1, to: parent.to - 1, insert: "" }];
       const above = path.slice(0, -1);
-      const holder = find(tree.root, above);
+      const holder = findItem(tree.root, above);
       return holder
         ? replace(tree, holder.item, holder.parent, parent.kind === "list" ? [] : {}, style, text)
         : [{ from: item.head, to: item.tail, insert: "{}" }];
@@ -373,15 +379,15 @@ export function remove(text: string, path: Path): Change[] {
 }
 
 /** Moves a list item so that it ends up at `index`. The text between items stays in place. */
-export function move(text: string, path: Path, index: number): Change[] {
+export function moveListItem(text: string, path: Path, index: number): Change[] {
   return edit(text, (tree) => {
-    const found = find(tree.root, path);
-    if (!found || found.parent.kind !== "list") return NONE;
+    const found = findItem(tree.root, path);
+    if (!found || found.parent.kind !== "list") return NO_CHANGES;
     const { parent, index: from } = found;
     const to = Math.max(0, Math.min(index, parent.items.length - 1));
-    if (from === to) return NONE;
+    if (from === to) return NO_CHANGES;
     const slots = parent.items.map((i) => ({ from: i.head, to: parent.flow ? i.to : i.tail }));
-    const changes = turn(text, slots, from, to);
+    const changes = moveSlot(text, slots, from, to);
     if (!parent.flow) return changes;
     // In a flow list, an item's trailing comment follows the comma, so it has to be moved separately.
     const notes = parent.items.map((i) => {
@@ -391,19 +397,19 @@ export function move(text: string, path: Path, index: number): Change[] {
     });
     return notes.every((n) => n.from === n.to)
       ? changes
-      : [...exchanged(text, slots, from, to), ...exchanged(text, notes, from, to)];
+      : [...reorderSlotTexts(text, slots, from, to), ...reorderSlotTexts(text, notes, from, to)];
   });
 }
 
 type Slot = { from: number; to: number };
 
-function turn(text: string, slots: Slot[], from: number, to: number): Change[] {
+function moveSlot(text: string, slots: Slot[], from: number, to: number): Change[] {
   const [low, high] = [Math.min(from, to), Math.max(from, to)];
   const gaps = slots.slice(low, high).map((slot, i) => text.slice(slot.to, slots[low + i + 1]?.from));
   const gap = gaps[0] ?? "";
   const item = slots[from];
   const place = slots[to];
-  if (!item || !place || gaps.some((g) => g !== gap)) return exchanged(text, slots, from, to);
+  if (!item || !place || gaps.some((g) => g !== gap)) return reorderSlotTexts(text, slots, from, to);
   const words = text.slice(item.from, item.to);
   return from < to
     ? [
@@ -416,7 +422,7 @@ function turn(text: string, slots: Slot[], from: number, to: number): Change[] {
       ];
 }
 
-function exchanged(text: string, slots: Slot[], from: number, to: number): Change[] {
+function reorderSlotTexts(text: string, slots: Slot[], from: number, to: number): Change[] {
   const order = slots.map((_, i) => i);
   order.splice(to, 0, ...order.splice(from, 1));
   return slots.flatMap((slot, i) => {
@@ -428,17 +434,17 @@ function exchanged(text: string, slots: Slot[], from: number, to: number): Chang
 }
 
 /** Renames a stage and its references in transitions, deadlines, the goal and conditions on `execution.stage`. */
-export function rename(text: string, from: string, to: string): Change[] {
+export function renameStageInText(text: string, from: string, to: string): Change[] {
   return edit(text, (tree, style) => {
     const changes: Change[] = [];
     const name = (node: Node | undefined, inFlow: boolean) => {
       if (node?.kind === "leaf" && node.raw !== "" && String(node.value ?? node.raw) === from)
-        changes.push({ from: node.from, to: node.to, insert: quoted(to, inFlow, style.json) });
+        changes.push({ from: node.from, to: node.to, insert: printString(to, inFlow, style.json) });
     };
     const visit = (node: Node, path: Path) => {
       if (node.kind === "leaf") {
         if (typeof node.value === "string" && node.value.includes("execution.stage"))
-          changes.push(...inExpression(node, from, to));
+          changes.push(...renameInExpression(node, from, to));
         return;
       }
       for (const [index, item] of node.items.entries()) {
@@ -465,8 +471,8 @@ export function namesStage(path: Path): boolean {
   ].includes(place);
 }
 
-function inExpression(leaf: Leaf, from: string, to: string): Change[] {
-  if (!/^\w+$/.test(from)) return NONE;
+function renameInExpression(leaf: Leaf, from: string, to: string): Change[] {
+  if (!/^\w+$/.test(from)) return NO_CHANGES;
   const changes: Change[] = [];
   const comparison = /execution\.(?:previous_)?stage\s*(?:[!=]=\s*(?:\\?["']|'')\w+|in\s*\[[^\]]*\])/g;
   for (const match of leaf.raw.matchAll(comparison)) {

@@ -6,22 +6,22 @@ import { dateOperators } from "./date-tests";
 /** `texts` and `numbers` are lists. `digits` is text that an audience can also read as a number. */
 export type FieldType = "text" | "digits" | "number" | "boolean" | "date" | "texts" | "numbers";
 
-const ofValues = ["is", "is_not", "in", "not_in"] as const;
-const ofLists = ["includes", "not_includes", "empty", "not_empty"] as const;
-const ofText = ["contains", "not_contains", "starts", "ends"] as const;
-const ofNumbers = ["greater", "at_least", "less", "at_most"] as const;
-const fitting: Record<FieldType, readonly Operator[]> = {
-  text: [...ofValues, ...ofText],
-  digits: [...ofValues, ...ofText, ...ofNumbers],
-  number: [...ofValues, ...ofNumbers],
+const valueOperators = ["is", "is_not", "in", "not_in"] as const;
+const listOperators = ["includes", "not_includes", "empty", "not_empty"] as const;
+const textOperators = ["contains", "not_contains", "starts", "ends"] as const;
+const numberOperators = ["greater", "at_least", "less", "at_most"] as const;
+const operatorsByType: Record<FieldType, readonly Operator[]> = {
+  text: [...valueOperators, ...textOperators],
+  digits: [...valueOperators, ...textOperators, ...numberOperators],
+  number: [...valueOperators, ...numberOperators],
   boolean: ["true", "false"],
   date: dateOperators,
-  texts: ofLists,
-  numbers: ofLists,
+  texts: listOperators,
+  numbers: listOperators,
 };
 
-export const fits = (operator: Operator, type: FieldType | undefined) =>
-  !type || operator === "set" || operator === "not_set" || fitting[type].includes(operator);
+export const operatorFitsType = (operator: Operator, type: FieldType | undefined) =>
+  !type || operator === "set" || operator === "not_set" || operatorsByType[type].includes(operator);
 
 const DATE =
   /^(?:\d{4}([-/])[01]\d\1[0-3]\d|\d\d?\.\d\d?\.\d{4}|(?:Jan|Feb|Ma|Apr|Ju|Aug|Sep|Oct|Nov|Dec)[a-z]* \d\d?, \d{4})(?:$|[T ]\d)/;
@@ -43,8 +43,8 @@ export function typeOfSample(
 /** Applies an edit to a row. `type` is the field's type after the edit, and `offered` lists the available operators. */
 export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefined, offered: readonly Operator[]): Row {
   const next: Row = { ...row, ...parts, source: undefined };
-  if (next.field !== row.field && !fits(next.operator, type))
-    next.operator = offered.find((operator) => fits(operator, type)) ?? next.operator;
+  if (next.field !== row.field && !operatorFitsType(next.operator, type))
+    next.operator = offered.find((operator) => operatorFitsType(operator, type)) ?? next.operator;
   const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
   const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
   if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";

@@ -18,12 +18,13 @@ export function slug(name: string, fallback: string): string {
   return (/^[a-z]/.test(plain) ? plain : `${fallback}_${plain}`).slice(0, MAX_LENGTH).replace(/_+$/, "");
 }
 
-const numbered = (id: string, count: number) => `${id.slice(0, MAX_LENGTH - 1 - String(count).length)}_${count}`;
+const withNumberSuffix = (id: string, count: number) =>
+  `${id.slice(0, MAX_LENGTH - 1 - String(count).length)}_${count}`;
 
 /** `id`, or the first of `id_2`, `id_3`, … that is not taken. */
 export function freeId(id: string, taken: readonly string[]): string {
   let free = id;
-  for (let count = 2; taken.includes(free); count += 1) free = numbered(id, count);
+  for (let count = 2; taken.includes(free); count += 1) free = withNumberSuffix(id, count);
   return free;
 }
 
@@ -31,5 +32,5 @@ export function freeId(id: string, taken: readonly string[]): string {
 export function isDerived(id: string, name: string, fallback: string): boolean {
   const base = slug(name, fallback);
   const count = /_(\d{1,3})$/.exec(id)?.[1];
-  return id === base || (count !== undefined && id === numbered(base, Number(count)));
+  return id === base || (count !== undefined && id === withNumberSuffix(base, Number(count)));
 }

@@ -1,16 +1,16 @@
 // The full document API, including the YAML parser. Pages that only display a journey import from `model` instead, so
 // that they don't load the parser.
-export { apply, Steps } from "./changes";
+export { applyChanges, ChangeComposer } from "./changes";
 export type { Change } from "./changes";
 
-export { add, move, remove, rename, same, set, unset } from "./edit";
-export { type Line, lines } from "./lines";
-export { at, pathOf, titleOf, within } from "./model";
-export type { Action, Journey, Trigger, Rule, Stage, Way } from "./model";
+export { addListItem, moveListItem, removeAtPath, renameStageInText, isSameValue, setAtPath, removeKey } from "./edit";
+export { type DiffLine, diffLines } from "./lines";
+export { locateOffset, parseProblemPath, titleOf, isWithinPath } from "./model";
+export type { Action, Journey, Trigger, Rule, Stage, Transition } from "./model";
 export type { Path, Span, Value } from "./nodes";
-export { read, spanOf } from "./read";
-export type { Reading } from "./read";
-export { renameKey, unfold, wrapping } from "./reshape";
-export { plain } from "./tree";
-export type { Unreadable } from "./tree";
+export { parseJourney, spanOf } from "./read";
+export type { ParseResult } from "./read";
+export { renameKey, unfoldCollection, editAndWrap } from "./reshape";
+export { parsePlainValue } from "./tree";
+export type { ParseError } from "./tree";
 export { type ValueMap, isMap, itemPaths, listOf, signalsOf, stepSignal, textOf, textsOf, valueAt } from "./values";

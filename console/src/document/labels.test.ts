@@ -13,7 +13,7 @@ test.each([
     "Crm fails or n is greater than 2",
   ],
   ['action.review.result != "no"', "Review outcome is not no", "Review outcome is not no"],
-])("%s is put in words", (source, label, clause) => {
+])("%s gets a readable label", (source, label, clause) => {
   expect([conditionLabel(source), conditionLabel(source, true)]).toEqual([label, clause]);
 });
 
@@ -27,9 +27,9 @@ test.each([
   [{ after: { days: 3, weekdays: ["mon", "tue", "wed", "thu", "fri"] } }, "After 3 days on a weekday"],
   [{ after: { business: "8h", weekdays: ["mon"] } }, "After 8 hours of business time"],
   [{ at: "vars.starts", weekdays: ["mon"] }, "On the date in “starts”, on Mon"],
-])("the wait %j is put in words", (rule, label) => expect(triggerLabel(rule)).toBe(label));
+])("the wait %j gets a readable label", (rule, label) => expect(triggerLabel(rule)).toBe(label));
 
-test("triggers name tasks and dates", () => {
+test("trigger labels name their task or date", () => {
   const when = 'action.review.result == "approve"';
   expect(triggerLabel({ when }, ["review"])).toBe("Task completed as approve");
   expect(triggerLabel({ when }, ["review", "call"])).toBe("Review completed as approve");
@@ -40,7 +40,7 @@ test("triggers name tasks and dates", () => {
   expect(triggerLabel({ otherwise: true })).toBe("Otherwise");
 });
 
-test("placeholders become samples", () => {
+test("placeholders are replaced with sample values", () => {
   expect(withSamples('Hi {{ customer.name | default: "there" }}, order {{vars.order_id}}')).toBe(
     "Hi Alex, order [order id]",
   );
@@ -53,7 +53,7 @@ test("placeholders become samples", () => {
   );
 });
 
-test("the server's sentences get titles", () => {
+test("IDs in the server's messages are replaced with titles", () => {
   const title = (stage: string) => (stage === "lost" ? "Gone" : titleOf(stage));
   expect(inPlainWords("group `lost`: to `lost`, after 3d, when vars.n == 1", title, ["vars.n == 1"])).toBe(
     "group Lost: to Gone, after 3 days, when n is 1",

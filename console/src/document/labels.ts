@@ -27,14 +27,14 @@ export function fieldLabel(field: string): string {
 /** A field that holds a date. Its name is often a verb, such as "starts", so it is quoted. */
 const dateFieldLabel = (field: string) => (isField(field) ? `“${fieldLabel(field)}”` : fieldLabel(field));
 
-const dates = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
+const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 
 /** `2026-12-24T09:00` as "24 Dec 2026 at 09:00". Undefined for anything but a local date or time. */
 function dateLabel(text: string): string | undefined {
   const [, day = "", time] = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d))?$/.exec(text) ?? [];
   const at = Date.parse(day);
   if (Number.isNaN(at) || !new Date(at).toISOString().startsWith(day)) return undefined;
-  return dates.format(at) + (time ? ` at ${time}` : "");
+  return dateFormat.format(at) + (time ? ` at ${time}` : "");
 }
 
 function completionLabel(subject: string, completion: Completion, clause = false): string {

@@ -1,33 +1,35 @@
 // A line-by-line diff.
-export interface Line {
+export interface DiffLine {
   sign: " " | "+" | "-";
   text: string;
   /** The line number in the new text, or in the old text for a removed line. */
   number: number;
 }
 
-const MOST = 4_000_000;
+const MAX_DIFF_CELLS = 4_000_000;
 
 /** The lines that differ, with `around` lines of context; `undefined` stands for lines left out. */
-export function lines(before: string, after: string, around = 2): (Line | undefined)[] {
+export function diffLines(before: string, after: string, around = 2): (DiffLine | undefined)[] {
   const [a, b] = [before.split("\n"), after.split("\n")];
   let head = 0;
   while (head < Math.min(a.length, b.length) && a[head] === b[head]) head += 1;
   let tail = 0;
   while (tail < Math.min(a.length, b.length) - head && a[a.length - 1 - tail] === b[b.length - 1 - tail]) tail += 1;
-  const all: Line[] = b.slice(0, head).map((text, i) => ({ sign: " ", text, number: i + 1 }));
-  all.push(...middle(a.slice(head, a.length - tail), b.slice(head, b.length - tail), head));
-  all.push(...b.slice(b.length - tail).map((text, i): Line => ({ sign: " ", text, number: b.length - tail + i + 1 })));
+  const all: DiffLine[] = b.slice(0, head).map((text, i) => ({ sign: " ", text, number: i + 1 }));
+  all.push(...diffMiddle(a.slice(head, a.length - tail), b.slice(head, b.length - tail), head));
+  all.push(
+    ...b.slice(b.length - tail).map((text, i): DiffLine => ({ sign: " ", text, number: b.length - tail + i + 1 })),
+  );
   const near = all.map((_, i) => all.slice(Math.max(0, i - around), i + around + 1).some((l) => l.sign !== " "));
   return all.flatMap((line, i) =>
     near[i] ? [line] : near[i - 1] || (i === 0 && near.includes(true)) ? [undefined] : [],
   );
 }
 
-function middle(a: string[], b: string[], offset: number): Line[] {
-  const gone = (i: number): Line => ({ sign: "-", text: a[i] ?? "", number: offset + i + 1 });
-  const come = (i: number): Line => ({ sign: "+", text: b[i] ?? "", number: offset + i + 1 });
-  if (a.length * b.length > MOST) return [...a.map((_, i) => gone(i)), ...b.map((_, i) => come(i))];
+function diffMiddle(a: string[], b: string[], offset: number): DiffLine[] {
+  const gone = (i: number): DiffLine => ({ sign: "-", text: a[i] ?? "", number: offset + i + 1 });
+  const come = (i: number): DiffLine => ({ sign: "+", text: b[i] ?? "", number: offset + i + 1 });
+  if (a.length * b.length > MAX_DIFF_CELLS) return [...a.map((_, i) => gone(i)), ...b.map((_, i) => come(i))];
   // Find the longest common subsequence of lines.
   const width = b.length + 1;
   const length = new Uint32Array((a.length + 1) * width);
@@ -40,7 +42,7 @@ function middle(a: string[], b: string[], offset: number): Line[] {
       length[i * width + j] = next;
     }
   }
-  const found: Line[] = [];
+  const found: DiffLine[] = [];
   let [i, j] = [0, 0];
   while (i < a.length || j < b.length) {
     if (i < a.length && j < b.length && a[i] === b[j]) {

@@ -60,7 +60,7 @@ test.each([
   "count(a, 1d, true, true) > 1",
   "sum(a, 1d, signal.data.price * signal.data.amount) > 1",
   "count(a, 1d) > 1 ? true : false",
-])("%s does not fit a row", (source) => expect(parseMeasure(source)).toBeUndefined());
+])("%s is not parsed as a measure row", (source) => expect(parseMeasure(source)).toBeUndefined());
 
 test("an audience's condition reads as a sentence", () => {
   expect(audienceLabel('customer.plan == "pro" && !happened(app.login, 14d)')).toBe(

@@ -1,5 +1,5 @@
 /** Rows for `count` and `sum`, which only an audience's condition can use. `parseCondition` leaves them as expressions. */
-import { type Condition, isField, isNumber, operators, parseCondition, symbols, topLevel } from "./condition";
+import { type Condition, isField, isNumber, operators, parseCondition, symbols, maskNestedParts } from "./condition";
 import { missingPart, printCondition, rowsOf } from "./condition-edit";
 import { durationWords } from "./duration";
 import { conditionLabel, fieldLabel } from "./labels";
@@ -30,21 +30,21 @@ export const blankMeasure: Measure = {
 
 function argumentsOf(source: string): string[] {
   let from = 0;
-  return (topLevel(source)?.split(",") ?? []).map(({ length }) => {
+  return (maskNestedParts(source)?.split(",") ?? []).map(({ length }) => {
     from += length + 1;
     return source.slice(from - length - 1, from - 1).trim();
   });
 }
 
-const unquoted = (text: string) => text.replace(/^(["'])(.*)\1$/, "$2");
+const unquote = (text: string) => text.replace(/^(["'])(.*)\1$/, "$2");
 
 /** Undefined for anything that a row could not write back with the same meaning. */
 export function parseMeasure(source: string): Measure | undefined {
-  const outline = /^(count|sum)\((_*)\)\s*([=!]=|[<>]=?)\s*(\S*)$/.exec(topLevel(source) ?? "");
+  const outline = /^(count|sum)\((_*)\)\s*([=!]=|[<>]=?)\s*(\S*)$/.exec(maskNestedParts(source) ?? "");
   if (!outline) return undefined;
   const [, name = "", inside = "", symbol, value = ""] = outline;
   const [type = "", period = "", ...more] = argumentsOf(source.slice(name.length + 1, name.length + 1 + inside.length));
-  const [signal, within] = [unquoted(type), unquoted(period)];
+  const [signal, within] = [unquote(type), unquote(period)];
   const sum = name === "sum" ? (more.shift() ?? "") : undefined;
   const operator = comparisons.find((key) => symbols[key] === symbol);
   const fits =

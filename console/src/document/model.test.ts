@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { at, journeyFrom, pathOf, within } from "./model";
-import { read } from "./read";
-import { plain } from "./tree";
+import { locateOffset, journeyFromJson, parseProblemPath, isWithinPath } from "./model";
+import { parseJourney } from "./read";
+import { parsePlainValue } from "./tree";
 
-const colour = readFileSync(new URL("../../../examples/colour/journey.yaml", import.meta.url), "utf8");
+const colourExample = readFileSync(new URL("../../../examples/colour/journey.yaml", import.meta.url), "utf8");
 const journey = (text: string) => {
-  const reading = read(text);
+  const reading = parseJourney(text);
   if ("unreadable" in reading) throw new Error(reading.unreadable.message);
   return reading.journey;
 };
 
-test("the colour example as people see it", () => {
-  const loan = journey(colour);
+test("the colour example is parsed into stages and rules with readable labels", () => {
+  const loan = journey(colourExample);
   expect([loan.name, loan.title, loan.goal]).toEqual(["loan", "Quick loan", { stage: "disbursed", within: "30d" }]);
   expect(loan.exit.map((r) => [r.text, r.outcome])).toEqual([["crm.lead.deleted", "withdrawn"]]);
   expect(loan.entry.map((r) => r.text)).toEqual(['web.form.submitted, if signal.data.form == "loan"']);
@@ -39,12 +39,12 @@ test("the colour example as people see it", () => {
   expect(loan.stages[0]?.ways[2]?.path).toEqual(["stages", 0, "deadline", 1]);
 });
 
-test("a journey that the server has read is the same, without its places", () => {
+test("a journey built from the server's JSON matches the parsed one, except for source positions", () => {
   const bare = (journey: unknown) =>
     JSON.stringify(journey, (key, value: unknown) => (key === "span" ? undefined : value), 2);
-  const read = journeyFrom(JSON.stringify(plain(colour)));
-  expect(bare(read)).toBe(bare(journey(colour)));
-  expect(journeyFrom("")).toBeUndefined();
+  const read = journeyFromJson(JSON.stringify(parsePlainValue(colourExample)));
+  expect(bare(read)).toBe(bare(journey(colourExample)));
+  expect(journeyFromJson("")).toBeUndefined();
 });
 
 test("deadlines are numbered after transitions", () => {
@@ -60,25 +60,25 @@ test("deadlines are numbered after transitions", () => {
   expect(stage?.ways[3]?.path).toEqual(["stages", 0, "deadline"]);
 });
 
-test("a place of the text finds its stage and way", () => {
-  const loan = journey(colour);
-  const found = at(loan, colour.indexOf("within: 3d"));
+test("a text offset resolves to its stage and transition", () => {
+  const loan = journey(colourExample);
+  const found = locateOffset(loan, colourExample.indexOf("within: 3d"));
   expect([found?.stage.name, found?.way?.to]).toEqual(["applied", "nudged"]);
-  expect(at(loan, 0)).toBeUndefined();
+  expect(locateOffset(loan, 0)).toBeUndefined();
 });
 
-test("both notations of places", () => {
-  const loan = journey(colour);
-  expect(pathOf("stages[0].transitions[1].when")).toEqual(["stages", 0, "transitions", 1, "when"]);
-  expect(pathOf("stage/nudged/transition/1", loan)).toEqual(["stages", 1, "transitions", 1]);
-  expect(within(["stages", 0, "title"], ["stages", 0])).toBe(true);
-  expect(within(["stages"], ["stages", 0])).toBe(false);
+test("problem locations are parsed in both dotted and slash notation", () => {
+  const loan = journey(colourExample);
+  expect(parseProblemPath("stages[0].transitions[1].when")).toEqual(["stages", 0, "transitions", 1, "when"]);
+  expect(parseProblemPath("stage/nudged/transition/1", loan)).toEqual(["stages", 1, "transitions", 1]);
+  expect(isWithinPath(["stages", 0, "title"], ["stages", 0])).toBe(true);
+  expect(isWithinPath(["stages"], ["stages", 0])).toBe(false);
 });
 
-test("a text that cannot be read says where", () => {
-  const reading = read("journey: a\nstages: [\n");
+test("a syntax error reports its position", () => {
+  const reading = parseJourney("journey: a\nstages: [\n");
   expect("unreadable" in reading && reading.unreadable.line).toBeGreaterThan(1);
-  expect("unreadable" in read("- a")).toBe(true);
+  expect("unreadable" in parseJourney("- a")).toBe(true);
   expect(journey("journey: a\nstages: 3").stages).toEqual([]);
 });
 

@@ -10,7 +10,7 @@ import {
   titleOf,
   triggerLabel,
 } from "./labels";
-import { find, nodeOf, valueOf } from "./nodes";
+import { findItem, nodeOf, valueOf } from "./nodes";
 import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
 import { awaitedName } from "./results";
 import { listOf, signalsOf, stepSignal, textOf, textsOf, valueAt } from "./values";
@@ -21,7 +21,7 @@ export { titleOf };
 /** What fires a transition. `hand` means that it is manual, and `split` that it is a group of a split. */
 export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
 
-export interface Way {
+export interface Transition {
   /** The transition's source range, including its comments. */
   span: Span;
   /** The path of the transition, such as `["stages", 0, "transitions", 1]`, or of a deadline with `move`. */
@@ -77,7 +77,7 @@ export interface Stage {
   split?: string;
   actions: Action[];
   /** The outgoing transitions, in source order. */
-  ways: Way[];
+  ways: Transition[];
 }
 
 /** An entry trigger, or a rule that ends an execution from any stage. */
@@ -111,29 +111,29 @@ export interface Journey {
 }
 
 /** Builds a journey from the JSON that the server has parsed. The result has no source positions. */
-export function journeyFrom(json: string): Journey | undefined {
-  return json === "" ? undefined : journeyOf(nodeOf(JSON.parse(json) as Value));
+export function journeyFromJson(json: string): Journey | undefined {
+  return json === "" ? undefined : journeyFromTree(nodeOf(JSON.parse(json) as Value));
 }
 
 /** Builds a journey from a syntax tree. Missing or invalid parts are skipped; `Journeys.Validate` reports them. */
-export function journeyOf(root: Node): Journey {
-  const name = word(child(root, "journey")) ?? "";
+export function journeyFromTree(root: Node): Journey {
+  const name = scalarText(child(root, "journey")) ?? "";
   const goal = child(root, "goal");
-  const goalStage = word(child(goal, "stage"));
-  const within = wait(child(goal, "within"));
-  const stages = list(child(root, "stages")).flatMap(({ item, index }) => stageOf(item, ["stages", index]) ?? []);
+  const goalStage = scalarText(child(goal, "stage"));
+  const within = describeWait(child(goal, "within"));
+  const stages = listItems(child(root, "stages")).flatMap(({ item, index }) => stageOf(item, ["stages", index]) ?? []);
   return {
     name,
-    title: word(child(root, "title")) ?? titleOf(name),
+    title: scalarText(child(root, "title")) ?? titleOf(name),
     ...(goalStage === undefined ? {} : { goal: { stage: goalStage, ...(within === undefined ? {} : { within }) } }),
-    entry: list(child(root, "entry")).map(({ item, index }) => entryOf(item, ["entry", index])),
-    exit: list(child(root, "exit")).map(({ item, index }) => ruleOf(item, ["exit", index])),
-    deadlines: listOrOne(find(root, ["deadline"])?.item, ["deadline"]).map(({ item, path }) => {
-      const to = word(child(item.value, "move"));
+    entry: listItems(child(root, "entry")).map(({ item, index }) => entryOf(item, ["entry", index])),
+    exit: listItems(child(root, "exit")).map(({ item, index }) => ruleOf(item, ["exit", index])),
+    deadlines: listOrOne(findItem(root, ["deadline"])?.item, ["deadline"]).map(({ item, path }) => {
+      const to = scalarText(child(item.value, "move"));
       return {
-        span: place(item),
+        span: itemSpan(item),
         path,
-        text: `after ${wait(child(item.value, "after")) ?? "…"}`,
+        text: `after ${describeWait(child(item.value, "after")) ?? "…"}`,
         label: deadlineLabel(item),
         signals: [],
         ...(to === undefined ? {} : { to }),
@@ -146,17 +146,17 @@ export function journeyOf(root: Node): Journey {
 const deadlineLabel = (deadline: Item) => triggerLabel({ after: valueOf(child(deadline.value, "after")) ?? "" });
 
 function stageOf(item: Item, path: Path): Stage | undefined {
-  const name = word(child(item.value, "stage"));
+  const name = scalarText(child(item.value, "stage"));
   if (name === undefined) return undefined;
-  const end = word(child(item.value, "end"));
+  const end = scalarText(child(item.value, "end"));
   const actions = actionsOf(valueOf(item.value), path);
   const tasks = actions.flatMap(({ kind, awaited }) => (kind === "task" && awaited) || []);
-  const ways: Way[] = [];
-  for (const { item: way, index } of list(child(item.value, "transitions"))) {
-    const to = word(child(way.value, "to"));
+  const ways: Transition[] = [];
+  for (const { item: way, index } of listItems(child(item.value, "transitions"))) {
+    const to = scalarText(child(way.value, "to"));
     if (way.value.kind === "map")
       ways.push({
-        span: place(way),
+        span: itemSpan(way),
         path: [...path, "transitions", index],
         number: index + 1,
         ...(to === undefined ? { to: "", stays: true } : { to }),
@@ -166,13 +166,13 @@ function stageOf(item: Item, path: Path): Stage | undefined {
         ...triggerOf(way.value),
       });
   }
-  const transitions = list(child(item.value, "transitions")).length;
-  for (const deadline of listOrOne(find(item.value, ["deadline"])?.item, [...path, "deadline"])) {
-    const to = word(child(deadline.item.value, "move"));
+  const transitions = listItems(child(item.value, "transitions")).length;
+  for (const deadline of listOrOne(findItem(item.value, ["deadline"])?.item, [...path, "deadline"])) {
+    const to = scalarText(child(deadline.item.value, "move"));
     if (to === undefined) continue;
     const number = Math.max(transitions, ...ways.map((w) => w.number)) + 1;
     ways.push({
-      span: place(deadline.item),
+      span: itemSpan(deadline.item),
       path: deadline.path,
       number,
       to,
@@ -180,33 +180,33 @@ function stageOf(item: Item, path: Path): Stage | undefined {
       label: deadlineLabel(deadline.item),
       trigger: "time",
       signals: [],
-      text: `after ${wait(child(deadline.item.value, "after")) ?? "…"}`,
+      text: `after ${describeWait(child(deadline.item.value, "after")) ?? "…"}`,
     });
   }
   const split = child(item.value, "split");
   const before = Math.max(0, ...ways.map((w) => w.number));
-  for (const { item: group, index } of list(child(split, "groups")))
+  for (const { item: group, index } of listItems(child(split, "groups")))
     ways.push(groupOf(group, [...path, "split", "groups", index], before + index + 1));
   return {
-    span: place(item),
+    span: itemSpan(item),
     path,
     name,
-    title: word(child(item.value, "title")) ?? titleOf(name),
-    application: word(child(item.value, "application"))?.trim() || undefined,
+    title: scalarText(child(item.value, "title")) ?? titleOf(name),
+    application: scalarText(child(item.value, "application"))?.trim() || undefined,
     actions,
     ways,
     ...(end === undefined ? {} : { end }),
-    ...(split?.kind === "map" && { split: word(child(split, "name")) ?? "" }),
+    ...(split?.kind === "map" && { split: scalarText(child(split, "name")) ?? "" }),
   };
 }
 
-function groupOf(item: Item, path: Path, number: number): Way {
-  const stated = (key: string) => word(child(item.value, key)) ?? "";
+function groupOf(item: Item, path: Path, number: number): Transition {
+  const stated = (key: string) => scalarText(child(item.value, key)) ?? "";
   const group = stated("group");
   const label = `${titleOf(group) || "…"}: ${stated("share") || "…"}%${stated("holdout") === "true" ? ", holdout" : ""}`;
   const to = stated("to");
   return {
-    span: place(item),
+    span: itemSpan(item),
     path,
     number,
     trigger: "split",
@@ -256,22 +256,22 @@ const changeText = (rule: Value | undefined) =>
 function triggerOf(
   way: Node,
   conditions = ["where", "when"],
-): Pick<Way, "each" | "trigger" | "text" | "signals" | "otherwise"> {
+): Pick<Transition, "each" | "trigger" | "text" | "signals" | "otherwise"> {
   const at = (key: string) => child(way, key);
-  if (word(at("otherwise")) === "true")
+  if (scalarText(at("otherwise")) === "true")
     return { trigger: "condition", signals: [], text: "otherwise", otherwise: true };
-  const within = wait(at("within"));
+  const within = describeWait(at("within"));
   const limit = within === undefined ? "" : ` within ${within}`;
-  const when = word(at("when"));
+  const when = scalarText(at("when"));
   const tests = conditions
-    .map((key) => word(at(key)))
+    .map((key) => scalarText(at(key)))
     .filter((t) => t !== undefined)
     .map((t) => `, if ${t}`)
     .join("");
-  const on = words(at("on"));
+  const on = scalarTexts(at("on"));
   const all = signalsOf(valueOf(at("all")));
   const sequence = signalsOf(valueOf(at("sequence")));
-  const absent = word(at("absent"));
+  const absent = scalarText(at("absent"));
   const change = changeText(valueOf(way));
   if (change !== undefined) return { trigger: "signal", signals: [], text: change + tests };
   const steps = (key: string) => listOf(valueOf(at(key))).map((step) => changeText(step) ?? stepSignal(step));
@@ -287,7 +287,7 @@ function triggerOf(
       text: `${steps("sequence").join(", then ")}${limit}${tests}`,
     };
   if (absent !== undefined) {
-    const since = word(at("after"));
+    const since = scalarText(at("after"));
     return {
       trigger: "time",
       signals: [absent, ...(since === undefined ? [] : [since])],
@@ -295,43 +295,47 @@ function triggerOf(
     };
   }
   if (at("idle")) {
-    const signals = words(at("idle"));
-    return { trigger: "time", signals, text: `no ${signals.join(" or ")} for ${wait(at("for")) ?? "…"}${tests}` };
+    const signals = scalarTexts(at("idle"));
+    return {
+      trigger: "time",
+      signals,
+      text: `no ${signals.join(" or ")} for ${describeWait(at("for")) ?? "…"}${tests}`,
+    };
   }
-  const after = wait(at("after"));
+  const after = describeWait(at("after"));
   if (after !== undefined) return { trigger: "time", signals: [], text: `after ${after}${tests}` };
-  const point = word(at("at"));
+  const point = scalarText(at("at"));
   if (point !== undefined) return { trigger: "time", signals: [], text: `at ${point}${tests}` };
   if (when !== undefined) return { trigger: "condition", signals: [], text: `when ${when}` };
   return { trigger: "hand", signals: [], text: "by hand" };
 }
 
 function ruleOf(item: Item, path: Path): Rule {
-  const signals = words(child(item.value, "on"));
-  const tests = ["where", "when"].flatMap((key) => word(child(item.value, key)) ?? []);
-  const outcome = word(child(item.value, "outcome"));
+  const signals = scalarTexts(child(item.value, "on"));
+  const tests = ["where", "when"].flatMap((key) => scalarText(child(item.value, key)) ?? []);
+  const outcome = scalarText(child(item.value, "outcome"));
   const text = signals.length > 0 ? [signals.join(" or "), ...tests].join(", if ") : `when ${tests.join(" and ")}`;
   const label = triggerLabel(valueOf(item.value));
-  return { span: place(item), path, text, label, signals, ...(outcome === undefined ? {} : { outcome }) };
+  return { span: itemSpan(item), path, text, label, signals, ...(outcome === undefined ? {} : { outcome }) };
 }
 
 function entryOf(item: Item, path: Path): Entry {
-  const stage = word(child(item.value, "stage"));
+  const stage = scalarText(child(item.value, "stage"));
   const period = periodLabel(valueOf(item.value));
-  const atMost = Number(word(child(item.value, "at_most")));
-  const perDay = Number(word(child(item.value, "per_day")));
+  const atMost = Number(scalarText(child(item.value, "at_most")));
+  const perDay = Number(scalarText(child(item.value, "per_day")));
   const limits = { ...(atMost > 0 && { atMost }), ...(perDay > 0 && { perDay }) };
   return { ...ruleOf(item, path), ...(stage && { stage }), ...(period && { period }), ...limits };
 }
 
 /** The stages in which customers can start. */
-export function startsOf({ entry, stages }: Journey): string[] {
+export function startStages({ entry, stages }: Journey): string[] {
   const named = entry.length === 0 ? [undefined] : entry.map(({ stage }) => stage);
   return [...new Set(named.flatMap((stage) => stage ?? stages[0]?.name ?? []))];
 }
 
 /** The stage, and the transition if any, at an offset in the text. */
-export function at(journey: Journey, offset: number): { stage: Stage; way?: Way } | undefined {
+export function locateOffset(journey: Journey, offset: number): { stage: Stage; way?: Transition } | undefined {
   const inside = ({ span }: { span: Span }) => span.from <= offset && offset <= span.to;
   const stage = journey.stages.find(inside);
   if (!stage) return undefined;
@@ -343,7 +347,7 @@ export function at(journey: Journey, offset: number): { stage: Stage; way?: Way 
  * Parses a location from a validation problem (`stages[0].transitions[1].when`) or an event
  * (`stage/applied/transition/1`).
  */
-export function pathOf(place: string, journey?: Journey): Path {
+export function parseProblemPath(place: string, journey?: Journey): Path {
   const { stage: name, part, index } = parsePlace(place);
   if (name !== undefined) {
     const stage = journey?.stages.find((s) => s.name === name);
@@ -355,16 +359,16 @@ export function pathOf(place: string, journey?: Journey): Path {
 }
 
 /** Whether `path` equals `outer` or is nested inside it. */
-export const within = (path: Path, outer: Path): boolean =>
+export const isWithinPath = (path: Path, outer: Path): boolean =>
   outer.length <= path.length && outer.every((step, i) => step === path[i]);
 
-const place = (item: Item): Span => ({ from: item.head, to: item.tail });
+const itemSpan = (item: Item): Span => ({ from: item.head, to: item.tail });
 
 function child(node: Node | undefined, key: string): Node | undefined {
   return node?.kind === "map" ? node.items.find((i) => i.key === key)?.value : undefined;
 }
 
-function list(node: Node | undefined): { item: Item; index: number }[] {
+function listItems(node: Node | undefined): { item: Item; index: number }[] {
   return node?.kind === "list" ? node.items.map((item, index) => ({ item, index })) : [];
 }
 
@@ -376,21 +380,21 @@ function listOrOne(holder: Item | undefined, path: Path): { item: Item; path: Pa
 }
 
 /** A scalar as a string. Unquoted values such as `no` or `1.10` keep their spelling. */
-function word(node: Node | undefined): string | undefined {
+function scalarText(node: Node | undefined): string | undefined {
   if (node?.kind !== "leaf" || node.value === null) return undefined;
   return typeof node.value === "string" ? node.value : node.raw;
 }
 
-function words(node: Node | undefined): string[] {
-  const one = word(node);
-  return one === undefined ? list(node).flatMap(({ item }) => word(item.value) ?? []) : [one];
+function scalarTexts(node: Node | undefined): string[] {
+  const one = scalarText(node);
+  return one === undefined ? listItems(node).flatMap(({ item }) => scalarText(item.value) ?? []) : [one];
 }
 
 /** Describes a wait, which is either a duration such as `3d` or a map. */
-function wait(node: Node | undefined): string | undefined {
-  const exact = word(node);
+function describeWait(node: Node | undefined): string | undefined {
+  const exact = scalarText(node);
   if (exact !== undefined || node?.kind !== "map") return exact;
-  const stated = (key: string) => word(child(node, key));
+  const stated = (key: string) => scalarText(child(node, key));
   const calendar = ["years", "months", "weeks", "days"].flatMap((unit) => {
     const count = stated(unit);
     return count === undefined ? [] : [`${count} ${count === "1" ? unit.slice(0, -1) : unit}`];

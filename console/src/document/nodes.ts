@@ -43,7 +43,7 @@ export interface Item extends Span {
 }
 
 /** The item at a path, and the branch that it is in. */
-export function find(root: Node, path: Path): { item: Item; parent: Branch; index: number } | undefined {
+export function findItem(root: Node, path: Path): { item: Item; parent: Branch; index: number } | undefined {
   let here: Node = root;
   let found: { item: Item; parent: Branch; index: number } | undefined;
   for (const step of path) {
@@ -60,7 +60,7 @@ export function find(root: Node, path: Path): { item: Item; parent: Branch; inde
 
 /** The node at a path. */
 export const nodeAt = (root: Node, path: Path): Node | undefined =>
-  path.length === 0 ? root : find(root, path)?.item.value;
+  path.length === 0 ? root : findItem(root, path)?.item.value;
 
 /** Converts a node to a plain value. */
 export function valueOf(here: Node | undefined): Value {
@@ -70,12 +70,12 @@ export function valueOf(here: Node | undefined): Value {
   return Object.fromEntries(here.items.map((i) => [i.key ?? "", valueOf(i.value)]));
 }
 
-const NOWHERE = { from: 0, to: 0 };
+const EMPTY_SPAN = { from: 0, to: 0 };
 
 /** Converts a plain value to a node without source positions. */
 export function nodeOf(value: Value): Node {
   if (value === null || typeof value !== "object")
-    return { kind: "leaf", value, raw: value === null ? "" : String(value), ...NOWHERE };
+    return { kind: "leaf", value, raw: value === null ? "" : String(value), ...EMPTY_SPAN };
   const item = (value: Value, key?: string): Item => ({
     ...(key === undefined ? {} : { key }),
     value: nodeOf(value),
@@ -84,10 +84,10 @@ export function nodeOf(value: Value): Node {
     tail: 0,
     column: 0,
     ownLine: false,
-    ...NOWHERE,
+    ...EMPTY_SPAN,
   });
   const items = Array.isArray(value)
     ? value.map((one) => item(one))
     : Object.entries(value).map(([key, one]) => item(one, key));
-  return { kind: Array.isArray(value) ? "list" : "map", flow: true, items, ...NOWHERE };
+  return { kind: Array.isArray(value) ? "list" : "map", flow: true, items, ...EMPTY_SPAN };
 }

@@ -16,7 +16,7 @@ const partWords: Record<string, string> = {
 };
 
 /** "Applied, transition 2". */
-export function placeWords(text: string, title: (stage: string) => string = titleOf): string {
+export function describePlace(text: string, title: (stage: string) => string = titleOf): string {
   const { stage, part, index, action } = parsePlace(text);
   if (stage !== undefined && part === "") return title(stage);
   const position = part === "on_move" ? action : index;

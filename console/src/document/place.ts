@@ -11,7 +11,7 @@ export interface JourneyPlace {
   action?: number;
 }
 
-const position = (segment = "") => (/^\d+$/.test(segment) ? Number(segment) : undefined);
+const parseIndex = (segment = "") => (/^\d+$/.test(segment) ? Number(segment) : undefined);
 
 /** Segments are read by position, because a stage may be named like any keyword. */
 export function parsePlace(text: string): JourneyPlace {
@@ -19,8 +19,8 @@ export function parsePlace(text: string): JourneyPlace {
   const [, stage] = segments[0] === "stage" ? segments.splice(0, 2) : [];
   const [part = "", first, , last] = segments;
   return ["enter", "leave", "on_move"].includes(part)
-    ? { stage, part, action: position(first) }
-    : { stage, part, index: position(first), action: position(last) };
+    ? { stage, part, action: parseIndex(first) }
+    : { stage, part, index: parseIndex(first), action: parseIndex(last) };
 }
 
 export const printPlace = (stage: string, part: string, index: number) => `stage/${stage}/${part}/${index}`;

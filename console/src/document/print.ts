@@ -10,12 +10,12 @@ export interface Style {
   listStep: number;
 }
 
-export const WIDTH = 100;
+export const MAX_LINE_WIDTH = 100;
 
 /** Prints a string, quoted only if YAML would otherwise misread it. */
-export function text(value: string, flow: boolean, json: boolean): string {
+export function printString(value: string, flow: boolean, json: boolean): string {
   if (json) return JSON.stringify(value);
-  if (plain(value, flow)) return value;
+  if (needsNoQuotes(value, flow)) return value;
   const single = /["\\]/.test(value) && !/['\p{Cc}\p{Cs}\u2028\u2029\ufeff]/u.test(value);
   return single
     ? `'${value}'`
@@ -29,7 +29,7 @@ export function text(value: string, flow: boolean, json: boolean): string {
  * Whether a string needs no quotes: it must parse back unchanged, and start with a character that is safe in any
  * parser.
  */
-function plain(value: string, flow: boolean): boolean {
+function needsNoQuotes(value: string, flow: boolean): boolean {
   if (!/^(?:[\p{L}\p{N}_/(.$+<=^;\\]|-[^\s-])/u.test(value) || /[\p{Cc}\p{Cs}\u2028\u2029\ufeff]|\s$/u.test(value))
     return false;
   const read = parseDocument(flow ? `{ k: ${value} }` : `k: ${value}`, { logLevel: "silent" });
@@ -38,57 +38,63 @@ function plain(value: string, flow: boolean): boolean {
   return Object.keys(parsed).length === 1 && parsed["k"] === value;
 }
 
-function scalar(value: null | boolean | number | string, flow: boolean, style: Style): string {
-  return typeof value === "string" ? text(value, flow, style.json) : value === null ? "null" : String(value);
+function printScalar(value: null | boolean | number | string, flow: boolean, style: Style): string {
+  return typeof value === "string" ? printString(value, flow, style.json) : value === null ? "null" : String(value);
 }
 
 /** Prints a value in flow style: in brackets, on one line. */
-export function flow(value: Value, style: Style): string {
-  if (Array.isArray(value)) return `[${value.map((v) => flow(v, style)).join(", ")}]`;
-  if (value === null || typeof value !== "object") return scalar(value, true, style);
-  const pairs = Object.entries(value).map(([key, v]) => `${text(key, true, style.json)}: ${flow(v, style)}`);
+export function printFlow(value: Value, style: Style): string {
+  if (Array.isArray(value)) return `[${value.map((v) => printFlow(v, style)).join(", ")}]`;
+  if (value === null || typeof value !== "object") return printScalar(value, true, style);
+  const pairs = Object.entries(value).map(
+    ([key, v]) => `${printString(key, true, style.json)}: ${printFlow(v, style)}`,
+  );
   if (pairs.length === 0) return "{}";
   return style.json ? `{${pairs.join(", ")}}` : `{ ${pairs.join(", ")} }`;
 }
 
-const branch = (value: Value): value is Value[] | { [key: string]: Value } =>
+const isCollection = (value: Value): value is Value[] | { [key: string]: Value } =>
   value !== null && typeof value === "object";
-const inside = (value: Value): Value[] => (Array.isArray(value) ? value : branch(value) ? Object.values(value) : []);
+const childValues = (value: Value): Value[] =>
+  Array.isArray(value) ? value : isCollection(value) ? Object.values(value) : [];
 
 /** Whether a value is short and shallow enough to print on one line. */
-export function brief(value: Value, column: number, style: Style): boolean {
-  const deep = inside(value).some((v) => inside(v).some((w) => branch(w) && inside(w).length > 0));
-  const listOfMaps = Array.isArray(value) && value.some((v) => branch(v) && !Array.isArray(v));
-  return inside(value).length === 0 || (!deep && !listOfMaps && column + flow(value, style).length <= WIDTH);
+export function fitsOneLine(value: Value, column: number, style: Style): boolean {
+  const deep = childValues(value).some((v) => childValues(v).some((w) => isCollection(w) && childValues(w).length > 0));
+  const listOfMaps = Array.isArray(value) && value.some((v) => isCollection(v) && !Array.isArray(v));
+  return (
+    childValues(value).length === 0 ||
+    (!deep && !listOfMaps && column + printFlow(value, style).length <= MAX_LINE_WIDTH)
+  );
 }
 
 /** The value of a key or an item, with the space before it. `column` is that of the key or of the item. */
-export function value(what: Value, column: number, style: Style, of: "key" | "item", block = false): string {
-  if (!branch(what)) {
+export function printValue(what: Value, column: number, style: Style, of: "key" | "item", block = false): string {
+  if (!isCollection(what)) {
     if (typeof what === "string" && what.includes("\n"))
-      return literal(what, column, style) ?? ` ${scalar(what, false, style)}`;
-    return ` ${scalar(what, false, style)}`;
+      return printBlockLiteral(what, column, style) ?? ` ${printScalar(what, false, style)}`;
+    return ` ${printScalar(what, false, style)}`;
   }
-  const empty = inside(what).length === 0;
-  if (style.json || empty || (!block && brief(what, column + 12, style))) return ` ${flow(what, style)}`;
+  const empty = childValues(what).length === 0;
+  if (style.json || empty || (!block && fitsOneLine(what, column + 12, style))) return ` ${printFlow(what, style)}`;
   const step = of === "item" ? 2 : Array.isArray(what) ? style.listStep : style.mapStep;
   const inner = column + step;
   const start = of === "item" ? " " : style.eol + " ".repeat(inner);
-  return start + items(what, inner, style).join(style.eol + " ".repeat(inner));
+  return start + printItems(what, inner, style).join(style.eol + " ".repeat(inner));
 }
 
 /** Prints each list item or map entry, indented for `column`. */
-export function items(what: Value[] | { [key: string]: Value }, column: number, style: Style): string[] {
-  if (Array.isArray(what)) return what.map((v) => `-${value(v, column, style, "item")}`);
-  return Object.entries(what).map(([key, v]) => pair(key, v, column, style));
+export function printItems(what: Value[] | { [key: string]: Value }, column: number, style: Style): string[] {
+  if (Array.isArray(what)) return what.map((v) => `-${printValue(v, column, style, "item")}`);
+  return Object.entries(what).map(([key, v]) => printPair(key, v, column, style));
 }
 
-export function pair(key: string, what: Value, column: number, style: Style): string {
-  return `${text(key, false, style.json)}:${value(what, column, style, "key")}`;
+export function printPair(key: string, what: Value, column: number, style: Style): string {
+  return `${printString(key, false, style.json)}:${printValue(what, column, style, "key")}`;
 }
 
 /** Prints a multiline string as a `|` block. Undefined if it would need escapes or further block indicators. */
-function literal(value: string, column: number, style: Style): string | undefined {
+function printBlockLiteral(value: string, column: number, style: Style): string | undefined {
   if (
     style.json ||
     /[^\P{Cc}\n]|[\p{Cs}\u2028\u2029\ufeff]/u.test(value) ||

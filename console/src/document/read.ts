@@ -1,24 +1,24 @@
 /** Parses a journey's text into a model with source positions. */
-import { type Journey, journeyOf } from "./model";
-import { find, valueOf } from "./nodes";
+import { type Journey, journeyFromTree } from "./model";
+import { findItem, valueOf } from "./nodes";
 import type { Path, Span, Value } from "./nodes";
 import { readTree } from "./tree";
-import type { Unreadable } from "./tree";
+import type { ParseError } from "./tree";
 
-export type Reading = { journey: Journey; value: Value } | { unreadable: Unreadable };
+export type ParseResult = { journey: Journey; value: Value } | { unreadable: ParseError };
 
-const readings = new WeakMap<object, Reading>();
+const parseCache = new WeakMap<object, ParseResult>();
 
 /** Parses a journey, or returns the position of the syntax error. */
-export function read(text: string): Reading {
+export function parseJourney(text: string): ParseResult {
   const result = readTree(text);
   if ("unreadable" in result) return result;
   const { root } = result.tree;
-  const known = readings.get(result);
+  const known = parseCache.get(result);
   if (known) return known;
-  const reading: Reading =
+  const reading: ParseResult =
     root.kind === "map"
-      ? { value: valueOf(root), journey: journeyOf(root) }
+      ? { value: valueOf(root), journey: journeyFromTree(root) }
       : {
           unreadable: {
             from: 0,
@@ -27,13 +27,13 @@ export function read(text: string): Reading {
             message: "A journey is a map of keys, such as `journey:` and `stages:`.",
           },
         };
-  readings.set(result, reading);
+  parseCache.set(result, reading);
   return reading;
 }
 
 /** Where the value at a path is written. */
 export function spanOf(text: string, path: Path): Span | undefined {
   const result = readTree(text);
-  const found = "tree" in result ? find(result.tree.root, path)?.item : undefined;
+  const found = "tree" in result ? findItem(result.tree.root, path)?.item : undefined;
   return found && { from: found.value.from, to: found.value.to };
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { apply, renameKey, set, wrapping } from ".";
+import { applyChanges, renameKey, setAtPath, editAndWrap } from ".";
 
 const put = (text: string, path: (string | number)[], value: string) =>
-  apply(
+  applyChanges(
     text,
-    wrapping(text, path, (now) => set(now, path, value)),
+    editAndWrap(text, path, (now) => setAtPath(now, path, value)),
   );
 
 test("a line that an edit makes too long is broken up, and values keep their spelling", () => {
@@ -23,6 +23,6 @@ test("a line that was already long stays on one line", () => {
 
 test("a key is renamed in place, unless the name is taken", () => {
   const text = "a: { b: 1, c: 2 }\n";
-  expect(apply(text, renameKey(text, ["a", "b"], "x, y"))).toBe('a: { "x, y": 1, c: 2 }\n');
+  expect(applyChanges(text, renameKey(text, ["a", "b"], "x, y"))).toBe('a: { "x, y": 1, c: 2 }\n');
   expect(renameKey(text, ["a", "b"], "c")).toEqual([]);
 });

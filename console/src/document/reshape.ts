@@ -1,22 +1,22 @@
 /** Edits that change how the text is written, or what a key is called, and leave the values alone. */
-import { type Change, Steps } from "./changes";
-import { find } from "./nodes";
+import { type Change, ChangeComposer } from "./changes";
+import { findItem } from "./nodes";
 import type { Path } from "./nodes";
-import { WIDTH, text as quoted } from "./print";
+import { MAX_LINE_WIDTH, printString } from "./print";
 import { lineEnd, lineStart, readTree } from "./tree";
 
 export function renameKey(text: string, path: Path, key: string): Change[] {
   const read = readTree(text);
-  const found = "tree" in read ? find(read.tree.root, path) : undefined;
+  const found = "tree" in read ? findItem(read.tree.root, path) : undefined;
   if (!("tree" in read) || !found?.item.keySpan || found.parent.items.some((item) => item.key === key)) return [];
-  return [{ ...found.item.keySpan, insert: quoted(key, found.parent.flow, read.tree.json) }];
+  return [{ ...found.item.keySpan, insert: printString(key, found.parent.flow, read.tree.json) }];
 }
 
 /** Rewrites a one-line `{ … }` or `[ … ]` with an item on each line. The items keep their spelling. */
-export function unfold(text: string, path: Path): Change[] {
+export function unfoldCollection(text: string, path: Path): Change[] {
   const read = readTree(text);
   if (!("tree" in read) || read.tree.json) return [];
-  const found = find(read.tree.root, path);
+  const found = findItem(read.tree.root, path);
   if (!found || found.parent.flow) return [];
   const { item } = found;
   const { value } = item;
@@ -30,24 +30,24 @@ export function unfold(text: string, path: Path): Change[] {
 }
 
 /** The outermost one-line collection on a path, if its line is too long. */
-function overlong(text: string, path: Path): Path | undefined {
+function findOverlongCollection(text: string, path: Path): Path | undefined {
   const read = readTree(text);
   if (!("tree" in read)) return undefined;
   for (let length = 1; length <= path.length; length += 1) {
-    const value = find(read.tree.root, path.slice(0, length))?.item.value;
+    const value = findItem(read.tree.root, path.slice(0, length))?.item.value;
     if (!value || value.kind === "leaf") return undefined;
     if (!value.flow) continue;
-    return lineEnd(text, value.from) - lineStart(text, value.from) > WIDTH ? path.slice(0, length) : undefined;
+    return lineEnd(text, value.from) - lineStart(text, value.from) > MAX_LINE_WIDTH ? path.slice(0, length) : undefined;
   }
   return undefined;
 }
 
 /** Applies an edit at a path, then breaks up the line if the edit made it too long. Lines that were long before stay. */
-export function wrapping(text: string, path: Path, edit: (text: string) => readonly Change[]): Change[] {
-  const steps = new Steps(text).do(edit);
-  if (overlong(text, path)) return steps.changes();
-  for (let long = overlong(steps.text, path); long; long = overlong(steps.text, path)) {
-    const changes = unfold(steps.text, long);
+export function editAndWrap(text: string, path: Path, edit: (text: string) => readonly Change[]): Change[] {
+  const steps = new ChangeComposer(text).do(edit);
+  if (findOverlongCollection(text, path)) return steps.changes();
+  for (let long = findOverlongCollection(steps.text, path); long; long = findOverlongCollection(steps.text, path)) {
+    const changes = unfoldCollection(steps.text, long);
     if (changes.length === 0) break;
     steps.do(() => changes);
   }

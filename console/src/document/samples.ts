@@ -19,7 +19,7 @@ function sampleOf(expression: string): string {
   return samples.get(name) ?? fallback ?? `[${name.replaceAll("_", " ")}]`;
 }
 
-const BLOCK = /^(?:if|unless|case|for|tablerow|ifchanged|capture|comment|doc)$/;
+const BLOCK_TAG = /^(?:if|unless|case|for|tablerow|ifchanged|capture|comment|doc)$/;
 const TOKEN = /\{%-?\s*raw\s*-?%\}(.*?)\{%-?\s*endraw\s*-?%\}|\{%-?\s*(\w*).*?%\}|\{\{-?(.*?)-?\}\}|.[^{]*/gs;
 
 /** `Hi {{ customer.name }}, order {{ vars.order_id }}` as "Hi Alex, order [order id]". Liquid blocks show their first branch, once. */
@@ -31,7 +31,7 @@ export function withSamples(text: string): string {
       if (branches.some((branch) => branch !== 1)) return "";
       return raw ?? (expression === undefined ? token : sampleOf(expression.trim()));
     }
-    if (BLOCK.test(tag)) branches.push(["case", "capture", "comment", "doc"].includes(tag) ? 0 : 1);
+    if (BLOCK_TAG.test(tag)) branches.push(["case", "capture", "comment", "doc"].includes(tag) ? 0 : 1);
     else if (["else", "elsif", "when"].includes(tag)) branches.push((branches.pop() ?? 0) + 1);
     else if (tag.startsWith("end")) branches.pop();
     return "";

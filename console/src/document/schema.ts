@@ -16,25 +16,25 @@ export interface Schema {
 const root = schema as unknown as Schema & { $defs: Record<string, Schema> };
 
 /** Flattens a schema into its alternatives, resolving references and replacing arrays with their item schemas. */
-function forms(of: Schema): Schema[] {
+function alternativesOf(of: Schema): Schema[] {
   if (of.$ref) {
     const target = root.$defs[of.$ref.replace("#/$defs/", "")];
-    return target ? forms(target) : [];
+    return target ? alternativesOf(target) : [];
   }
-  if (of.anyOf) return of.anyOf.flatMap(forms);
-  return of.items ? forms(of.items) : [of];
+  if (of.anyOf) return of.anyOf.flatMap(alternativesOf);
+  return of.items ? alternativesOf(of.items) : [of];
 }
 
-const below = (schemas: Schema[], key: string): Schema[] =>
+const childSchemas = (schemas: Schema[], key: string): Schema[] =>
   schemas.flatMap((s) => {
     const own =
       s.properties?.[key] ?? (typeof s.additionalProperties === "object" ? s.additionalProperties : undefined);
-    return own ? forms(own) : [];
+    return own ? alternativesOf(own) : [];
   });
 
-export const aboutOf = (of: Schema): string | undefined =>
+export const descriptionOf = (of: Schema): string | undefined =>
   of.description ?? (of.$ref ? root.$defs[of.$ref.replace("#/$defs/", "")]?.description : undefined);
 
 /** The schemas that a value at this path may match; none if the language has no such key. List indexes are ignored. */
 export const schemasAt = (path: Path): Schema[] =>
-  path.filter((step) => typeof step === "string").reduce(below, forms(root));
+  path.filter((step) => typeof step === "string").reduce(childSchemas, alternativesOf(root));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { journeyFrom } from "./model";
+import { journeyFromJson } from "./model";
 import { titledJourney, withTitles } from "./signal-titles";
 
 const titles = new Map([
@@ -18,7 +18,9 @@ test("a journey's labels get titles, and its signal types stay", () => {
     { to: "open", on: "shop.order.placed" },
     { to: "open", when: "happened(shop.order.placed)" },
   ];
-  const journey = journeyFrom(JSON.stringify({ entry: [{ on: "paid" }], stages: [{ stage: "open", transitions }] }));
+  const journey = journeyFromJson(
+    JSON.stringify({ entry: [{ on: "paid" }], stages: [{ stage: "open", transitions }] }),
+  );
   expect(journey && titledJourney(journey, titles)).toMatchObject({
     entry: [{ label: "Invoice paid", signals: ["paid"] }],
     stages: [{ ways: [{ label: "Order placed" }, { label: "If “Order placed” happened" }] }],

@@ -2,8 +2,8 @@
 export const SEND_SMS = "send_sms";
 
 // The default alphabet of 3GPP TS 23.038, and its extension, whose characters count twice.
-const BASIC = /^[\n\r -Z_a-z£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà]$/;
-const EXTENDED = /^[\f^{}\\[~\]|€]$/;
+const GSM_BASIC_CHAR = /^[\n\r -Z_a-z£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà]$/;
+const GSM_EXTENDED_CHAR = /^[\f^{}\\[~\]|€]$/;
 
 export interface SmsSize {
   characters: number;
@@ -15,9 +15,9 @@ export interface SmsSize {
 
 export function smsSize(text: string): SmsSize {
   const characters = Array.from(text);
-  const unicode = [...new Set(characters.filter((one) => !BASIC.test(one) && !EXTENDED.test(one)))];
+  const unicode = [...new Set(characters.filter((one) => !GSM_BASIC_CHAR.test(one) && !GSM_EXTENDED_CHAR.test(one)))];
   const isUnicode = unicode.length > 0;
-  const widths = characters.map((one) => (!isUnicode && EXTENDED.test(one) ? 2 : one.length));
+  const widths = characters.map((one) => (!isUnicode && GSM_EXTENDED_CHAR.test(one) ? 2 : one.length));
   const [single, joined] = isUnicode ? [70, 67] : [160, 153];
   const room = widths.reduce((sum, width) => sum + width, 0) <= single ? single : joined;
   let segments = 0;

@@ -13,29 +13,29 @@ export interface Tree {
   eol: string;
 }
 
-export interface Unreadable extends Span {
+export interface ParseError extends Span {
   line: number;
   message: string;
 }
 
-const MOST = 1024 * 1024;
+const MAX_TEXT_LENGTH = 1024 * 1024;
 
-export type TreeOrNot = { tree: Tree } | { unreadable: Unreadable };
+export type TreeResult = { tree: Tree } | { unreadable: ParseError };
 
 /** Caches recent results, because several views parse the same text in turn. */
-const known = new Map<string, TreeOrNot>();
-const KNOWN = 8;
+const treeCache = new Map<string, TreeResult>();
+const MAX_CACHED_TREES = 8;
 
 /** Parses YAML, or returns the position of the syntax error. */
-export function readTree(text: string): TreeOrNot {
-  const found = known.get(text) ?? parse(text);
-  known.delete(text);
-  known.set(text, found);
-  for (const old of known.keys()) if (known.size > KNOWN) known.delete(old);
+export function readTree(text: string): TreeResult {
+  const found = treeCache.get(text) ?? parse(text);
+  treeCache.delete(text);
+  treeCache.set(text, found);
+  for (const old of treeCache.keys()) if (treeCache.size > MAX_CACHED_TREES) treeCache.delete(old);
   return found;
 }
 
-function parse(text: string): TreeOrNot {
+function parse(text: string): TreeResult {
   const fail = (message: string, from: number, to = from) => {
     const at = Math.min(from, text.length);
     return {
@@ -47,23 +47,23 @@ function parse(text: string): TreeOrNot {
       },
     };
   };
-  if (text.length > MOST) return fail("A journey can be at most 1 MiB.", 0);
+  if (text.length > MAX_TEXT_LENGTH) return fail("A journey can be at most 1 MiB.", 0);
   if (text.trim() === "") return fail("The text is empty.", 0);
   const document = parseDocument(text, { keepSourceTokens: true, prettyErrors: false, logLevel: "silent" });
   const error = document.errors[0];
-  if (error) return fail(sentence(error.message), error.pos[0], error.pos[1]);
+  if (error) return fail(withFullStop(error.message), error.pos[0], error.pos[1]);
   if (!document.contents) return fail("The text has only comments.", 0);
   try {
-    const root = node(text, document.contents, 0, 0);
+    const root = convertNode(text, document.contents, 0, 0);
     const json = root.kind === "map" && root.flow && root.items.every((i) => text[i.from] === '"');
     return { tree: { text, root, json, eol: text.includes("\r\n") ? "\r\n" : "\n" } };
   } catch (problem) {
-    if (problem instanceof Refused) return fail(problem.message, problem.at);
+    if (problem instanceof UnsupportedYamlError) return fail(problem.message, problem.at);
     throw problem;
   }
 }
 
-class Refused extends Error {
+class UnsupportedYamlError extends Error {
   constructor(
     message: string,
     readonly at: number,
@@ -72,11 +72,11 @@ class Refused extends Error {
   }
 }
 
-const sentence = (text: string) => (/[.!?]$/.test(text) ? text : `${text}.`);
+const withFullStop = (text: string) => (/[.!?]$/.test(text) ? text : `${text}.`);
 
-function node(text: string, source: YamlNode, after: number, depth: number): Node {
+function convertNode(text: string, source: YamlNode, after: number, depth: number): Node {
   const from = source.range?.[0] ?? after;
-  if (depth > 64) throw new Refused("The text nests deeper than 64 levels.", from);
+  if (depth > 64) throw new UnsupportedYamlError("The text nests deeper than 64 levels.", from);
   if (isScalar(source)) {
     const value = source.value;
     const leaf = typeof value === "bigint" ? Number(value) : value;
@@ -86,9 +86,9 @@ function node(text: string, source: YamlNode, after: number, depth: number): Nod
     }
     return { kind: "leaf", from: after, to: after, value: leaf as Leaf["value"], raw: "" };
   }
-  if (isMap(source)) return branch(text, source, depth);
-  if (isSeq(source)) return branch(text, source, depth);
-  throw new Refused("Anchors and aliases are not supported in journeys; write the value out.", from);
+  if (isMap(source)) return convertBranch(text, source, depth);
+  if (isSeq(source)) return convertBranch(text, source, depth);
+  throw new UnsupportedYamlError("Anchors and aliases are not supported in journeys; write the value out.", from);
 }
 
 /** The end offset of a scalar. A block scalar (`|`, `>`) ends on its last line, not at the start of the next. */
@@ -102,17 +102,17 @@ function scalarEnd(text: string, from: number, to: number, type: string): number
   return end;
 }
 
-function branch(text: string, source: YAMLMap | YAMLSeq, depth: number): Branch {
+function convertBranch(text: string, source: YAMLMap | YAMLSeq, depth: number): Branch {
   const flow = source.flow === true;
   const [from, end] = source.range ?? [0, 0];
-  const dashes = isSeq(source) && !flow ? dashesOf(source) : [];
+  const dashes = isSeq(source) && !flow ? dashOffsets(source) : [];
   const items: Item[] = [];
   source.items.forEach((entry, index) => {
     const before = items[items.length - 1];
     items.push(
       isPair(entry)
-        ? pair(text, entry as Pair<YamlNode, YamlNode | null>, flow, before, depth)
-        : element(text, entry as YamlNode, dashes[index], flow, before, depth),
+        ? convertPair(text, entry as Pair<YamlNode, YamlNode | null>, flow, before, depth)
+        : convertListItem(text, entry as YamlNode, dashes[index], flow, before, depth),
     );
   });
   const last = items[items.length - 1];
@@ -129,13 +129,13 @@ function branch(text: string, source: YAMLMap | YAMLSeq, depth: number): Branch 
 }
 
 /** Where the dashes of a list are. Trailing comments are items without a dash. */
-function dashesOf(source: YAMLSeq): number[] {
+function dashOffsets(source: YAMLSeq): number[] {
   const token = source.srcToken;
   if (token?.type !== "block-seq") return [];
   return token.items.flatMap((item) => item.start.filter((t) => t.type === "seq-item-ind").map((t) => t.offset));
 }
 
-function pair(
+function convertPair(
   text: string,
   entry: Pair<YamlNode, YamlNode | null>,
   flow: boolean,
@@ -143,15 +143,15 @@ function pair(
   depth: number,
 ): Item {
   const { key } = entry;
-  if (!isScalar(key) || !key.range) throw new Refused("A key must be plain text.", key?.range?.[0] ?? 0);
+  if (!isScalar(key) || !key.range) throw new UnsupportedYamlError("A key must be plain text.", key?.range?.[0] ?? 0);
   const token = (entry as { srcToken?: { sep?: { type: string; offset: number }[] } }).srcToken;
   const colon = token?.sep?.find((t) => t.type === "map-value-ind");
   const after = colon ? colon.offset + 1 : key.range[1];
   const keySpan = { from: key.range[0], to: key.range[1] };
   const value: Node = entry.value
-    ? node(text, entry.value, after, depth + 1)
+    ? convertNode(text, entry.value, after, depth + 1)
     : { kind: "leaf", from: after, to: after, value: null, raw: "" };
-  return around(
+  return extendOverComments(
     text,
     { key: String(key.value), keySpan, after, value, from: keySpan.from, to: Math.max(value.to, after) },
     flow,
@@ -159,7 +159,7 @@ function pair(
   );
 }
 
-function element(
+function convertListItem(
   text: string,
   source: YamlNode,
   dash: number | undefined,
@@ -169,12 +169,17 @@ function element(
 ): Item {
   const start = dash ?? source.range?.[0] ?? 0;
   const after = dash === undefined ? start : dash + 1;
-  const value = node(text, source, after, depth + 1);
-  return around(text, { after, value, from: dash ?? value.from, to: Math.max(value.to, after) }, flow, before);
+  const value = convertNode(text, source, after, depth + 1);
+  return extendOverComments(
+    text,
+    { after, value, from: dash ?? value.from, to: Math.max(value.to, after) },
+    flow,
+    before,
+  );
 }
 
 /** Extends an item's range over its comments: directly above it, at the end of its line, and indented below it. */
-function around(
+function extendOverComments(
   text: string,
   item: Omit<Item, "head" | "tail" | "column" | "ownLine">,
   flow: boolean,
@@ -223,7 +228,7 @@ function nextLine(text: string, at: number): number {
 }
 
 /** Parses text into a plain value. Undefined if it has a syntax error. */
-export function plain(text: string): Value | undefined {
+export function parsePlainValue(text: string): Value | undefined {
   const found = readTree(text);
   return "tree" in found ? valueOf(found.tree.root) : undefined;
 }

@@ -21,14 +21,14 @@ export interface ApiError {
 }
 
 /** Thrown when an operation failed or its outcome is unknown. */
-export class Failed extends Error {
+export class OperationError extends Error {
   constructor(readonly apiError: ApiError) {
     super(apiError.title);
   }
 }
 
 /** A refusal that the console detects itself. */
-export const refusal = (title: string, advice: string): ApiError => ({
+export const localRefusal = (title: string, advice: string): ApiError => ({
   title,
   advice,
   fields: [],

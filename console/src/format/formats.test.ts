@@ -1,13 +1,22 @@
 import { afterAll, expect, test } from "vitest";
 import { applyFormats, type Formats } from "./formats";
-import { decimal, number } from "./numbers";
+import { formatDecimal, formatNumber } from "./numbers";
 import { readSpan } from "./spans";
-import { exact, hourLabel, micros, moment, parseDay, periodName, toDate, withDates } from "./times";
+import {
+  formatExactTime,
+  hourLabel,
+  toMicros,
+  formatDateTime,
+  parseDay,
+  periodName,
+  toDate,
+  localiseDates,
+} from "./times";
 
-const none: Formats = { timeZone: "", numberFormat: "", dateFormat: "", timeFormat: "" };
-afterAll(() => applyFormats(none));
+const defaultFormats: Formats = { timeZone: "", numberFormat: "", dateFormat: "", timeFormat: "" };
+afterAll(() => applyFormats(defaultFormats));
 
-const at = micros(Date.UTC(2026, 11, 3, 20, 30));
+const sampleTime = toMicros(Date.UTC(2026, 11, 3, 20, 30));
 
 test.each([
   ["1,234.5", "1,234,567", "1,234.5"],
@@ -16,8 +25,8 @@ test.each([
   ["1'234.5", "1'234'567", "1'234.5"],
   ["1,23,456.7", "12,34,567", "1,234.5"],
 ])("numbers follow the format %s", (numberFormat, whole, fraction) => {
-  applyFormats({ ...none, numberFormat });
-  expect([number(1_234_567), decimal(1234.5)]).toEqual([whole, fraction]);
+  applyFormats({ ...defaultFormats, numberFormat });
+  expect([formatNumber(1_234_567), formatDecimal(1234.5)]).toEqual([whole, fraction]);
 });
 
 test.each([
@@ -28,14 +37,14 @@ test.each([
   ["DD.MM.YYYY", "24h", "04.12.2026, 05:30"],
   ["YYYY-MM-DD", "24h", "2026-12-04, 05:30"],
 ])("dates follow the time zone and the formats %s and %s", (dateFormat, timeFormat, expected) => {
-  applyFormats({ ...none, timeZone: "Asia/Tokyo", dateFormat, timeFormat });
-  expect(moment(at, at).replace(/\s/g, " ")).toBe(expected);
-  expect(exact(at)).toContain("GMT+09:00");
+  applyFormats({ ...defaultFormats, timeZone: "Asia/Tokyo", dateFormat, timeFormat });
+  expect(formatDateTime(sampleTime, sampleTime).replace(/\s/g, " ")).toBe(expected);
+  expect(formatExactTime(sampleTime)).toContain("GMT+09:00");
 });
 
 test("date filters start at midnight in the user's time zone, also when the clocks change", () => {
   const start = (timeZone: string, day: string) => {
-    applyFormats({ ...none, timeZone });
+    applyFormats({ ...defaultFormats, timeZone });
     return parseDay(day)?.toISOString();
   };
   expect(start("Europe/Amsterdam", "2026-03-29")).toBe("2026-03-28T23:00:00.000Z");
@@ -43,11 +52,11 @@ test("date filters start at midnight in the user's time zone, also when the cloc
   // Chile skips midnight on this day.
   expect(start("America/Santiago", "2024-09-08")).toBe("2024-09-08T04:00:00.000Z");
   expect(start("Asia/Tokyo", "2026-13-01")).toBeUndefined();
-  expect(readSpan("today", toDate(at))?.from).toBe(micros(Date.UTC(2026, 11, 3, 15)));
+  expect(readSpan("today", toDate(sampleTime))?.from).toBe(toMicros(Date.UTC(2026, 11, 3, 15)));
 });
 
 test("the days and hours of reports follow the chosen formats", () => {
-  applyFormats({ ...none, timeZone: "America/Los_Angeles", dateFormat: "DD.MM.YYYY", timeFormat: "12h" });
+  applyFormats({ ...defaultFormats, timeZone: "America/Los_Angeles", dateFormat: "DD.MM.YYYY", timeFormat: "12h" });
   expect(["2026-12-04", "2026-12", "2026-Q4", "2026"].map((key) => periodName(key))).toEqual([
     "04.12.2026",
     "Dec 2026",
@@ -60,6 +69,6 @@ test("the days and hours of reports follow the chosen formats", () => {
     "Week of 28.12.2026",
     "Week of 04.01.2027",
   ]);
-  expect(withDates("started 2026-09-29 to 2026-12-27")).toBe("started 29.09.2026 to 27.12.2026");
+  expect(localiseDates("started 2026-09-29 to 2026-12-27")).toBe("started 29.09.2026 to 27.12.2026");
   expect(["00", "12", "17"].map(hourLabel)).toEqual(["12 am", "12 pm", "5 pm"]);
 });

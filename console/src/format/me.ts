@@ -1,5 +1,5 @@
 // The name that is recorded with changes. Without a login, the console asks for it once and keeps it in the browser.
-const key = "name";
+const STORAGE_KEY = "name";
 
 let loginName: string | undefined;
 
@@ -10,7 +10,7 @@ export function setLoginName(name: string | undefined) {
 export function myName(): string {
   if (loginName !== undefined) return loginName;
   try {
-    return localStorage.getItem(key) ?? "";
+    return localStorage.getItem(STORAGE_KEY) ?? "";
   } catch {
     return "";
   }
@@ -19,7 +19,7 @@ export function myName(): string {
 export function setMyName(name: string) {
   if (loginName !== undefined) return;
   try {
-    localStorage.setItem(key, name.trim());
+    localStorage.setItem(STORAGE_KEY, name.trim());
   } catch {
     // Storage is turned off, so the user will be asked for their name again.
   }

@@ -2,11 +2,11 @@
 import { titleOf } from "./states";
 
 /** The signal with which a broadcast or an enrolment starts each member's journey. */
-export const ENROLLED = "audience.enrolled";
+export const ENROLLED_SIGNAL = "audience.enrolled";
 
 /** Undefined for any other type of signal. */
 export function noticeWords(type: string, audienceTitle: (name: string) => string = titleOf): string | undefined {
-  if (type === ENROLLED) return "Enrolled from an audience";
+  if (type === ENROLLED_SIGNAL) return "Enrolled from an audience";
   if (type === "customer.email_feedback") return "The email provider reported a bounce or complaint";
   if (type === "customer.imported") return "Imported from a contact list";
   if (/^customer\.\w+\.date\.\w+$/.test(type)) return "Entry date reached";

@@ -10,7 +10,7 @@ const separators: Record<string, { group: string; decimal: string; locale?: stri
 };
 export const numberFormats = Object.keys(separators);
 
-function make(locale: string | undefined, format = "") {
+function createFormats(locale: string | undefined, format = "") {
   const chosen = separators[format];
   const formatter = (options: Intl.NumberFormatOptions) => {
     const intl = new Intl.NumberFormat(chosen ? (chosen.locale ?? "en") : locale, options);
@@ -39,49 +39,49 @@ function make(locale: string | undefined, format = "") {
   };
 }
 
-let formats = make(undefined);
+let formats = createFormats(undefined);
 
 /** `format` is one of `numberFormats`, and overrides the locale. */
 export function setNumberLocale(locale: string | undefined, format?: string) {
-  formats = make(locale, format);
+  formats = createFormats(locale, format);
 }
 
 /** Two or three digits and a suffix: 120K. */
-export const compact = (value: number | bigint) => formats.tiny(value);
+export const formatCompact = (value: number | bigint) => formats.tiny(value);
 
 /** Formats a number in full up to 9,999,999, and abbreviates larger ones. */
-export function number(value: number | bigint): string {
+export function formatNumber(value: number | bigint): string {
   return value <= 9_999_999 ? formats.whole(value) : formats.short(value);
 }
 
 /** Formats a number with at most one decimal place. */
-export const decimal = (value: number) => formats.fine(value);
+export const formatDecimal = (value: number) => formats.fine(value);
 
 /** In full, with exactly these decimals, and with the symbol of a currency if one is given. */
-export const fixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
+export const formatFixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
 
 /** Formats `part` of `all` as a percentage. It never rounds to 0% or 100%. */
-export function percent(part: number | bigint, all: number | bigint): string {
+export function formatPercent(part: number | bigint, all: number | bigint): string {
   if (Number(all) === 0) return "–";
   const share = Number(part) / Number(all);
-  if (share > 0 && share < 0.001) return `<${decimal(0.1)}%`;
-  if (share > 0.999 && share < 1) return `>${decimal(99.9)}%`;
-  if ((share > 0 && share < 0.01) || (share > 0.99 && share < 1)) return `${decimal(share * 100)}%`;
+  if (share > 0 && share < 0.001) return `<${formatDecimal(0.1)}%`;
+  if (share > 0.999 && share < 1) return `>${formatDecimal(99.9)}%`;
+  if ((share > 0 && share < 0.01) || (share > 0.99 && share < 1)) return `${formatDecimal(share * 100)}%`;
   return formats.share(share);
 }
 
 /** "1 execution", "2 executions". */
-export function many(count: number | bigint, one: string, more = `${one}s`): string {
-  return `${number(count)} ${Number(count) === 1 ? one : more}`;
+export function pluralise(count: number | bigint, one: string, more = `${one}s`): string {
+  return `${formatNumber(count)} ${Number(count) === 1 ? one : more}`;
 }
 
 /** "a", "a and b", "a, b and c". */
-export function list(items: readonly string[], last = "and"): string {
+export function formatList(items: readonly string[], last = "and"): string {
   if (items.length < 2) return items[0] ?? "";
   return `${items.slice(0, -1).join(", ")} ${last} ${items.at(-1)}`;
 }
 
-export function bytes(value: number | bigint): string {
+export function formatBytes(value: number | bigint): string {
   const units = ["B", "kB", "MB", "GB", "TB"];
   let size = Number(value);
   let unit = 0;
@@ -93,5 +93,5 @@ export function bytes(value: number | bigint): string {
 }
 
 /** A rate with its base: "33% (1 of 3)". */
-export const rate = (part: number | bigint, all: number | bigint): string =>
-  Number(all) === 0 ? "–" : `${percent(part, all)} (${number(part)} of ${number(all)})`;
+export const formatRate = (part: number | bigint, all: number | bigint): string =>
+  Number(all) === 0 ? "–" : `${formatPercent(part, all)} (${formatNumber(part)} of ${formatNumber(all)})`;

@@ -1,22 +1,22 @@
 import { expect, test } from "vitest";
-import { draftOf, hasSecret, nameFor } from "./secret-draft";
+import { secretDraftOf, hasSecret, chooseSecretName } from "./secret-draft";
 
 const secret = (name: string, ...users: string[]) => ({ name, usedBy: users.map((user) => ({ name: user })) });
 
 test("a new value replaces only the owner's own secret", () => {
-  expect(nameFor("crm", "token", undefined, [])).toBe("crm_token");
-  expect(nameFor("crm", "token", "crm_token", [secret("crm_token", "crm")])).toBe("crm_token");
-  expect(nameFor("crm", "token", "crm_token", [secret("crm_token", "crm", "erp")])).toBe("crm_token_2");
-  expect(nameFor("crm", "token", "shared", [secret("shared", "crm")])).toBe("crm_token");
-  expect(nameFor("crm", "token", undefined, [secret("crm_token")])).toBe("crm_token_2");
-  expect(nameFor("crm", "token", "crm_token_2", [secret("crm_token"), secret("crm_token_2", "crm")])).toBe(
+  expect(chooseSecretName("crm", "token", undefined, [])).toBe("crm_token");
+  expect(chooseSecretName("crm", "token", "crm_token", [secret("crm_token", "crm")])).toBe("crm_token");
+  expect(chooseSecretName("crm", "token", "crm_token", [secret("crm_token", "crm", "erp")])).toBe("crm_token_2");
+  expect(chooseSecretName("crm", "token", "shared", [secret("shared", "crm")])).toBe("crm_token");
+  expect(chooseSecretName("crm", "token", undefined, [secret("crm_token")])).toBe("crm_token_2");
+  expect(chooseSecretName("crm", "token", "crm_token_2", [secret("crm_token"), secret("crm_token_2", "crm")])).toBe(
     "crm_token_2",
   );
 });
 
 test("a stored secret is kept until another source is chosen", () => {
-  const draft = draftOf("", "secret:crm_token");
-  expect([hasSecret(draft), hasSecret({ ...draft, source: "file" }), hasSecret(draftOf())]).toEqual([
+  const draft = secretDraftOf("", "secret:crm_token");
+  expect([hasSecret(draft), hasSecret({ ...draft, source: "file" }), hasSecret(secretDraftOf())]).toEqual([
     true,
     false,
     false,

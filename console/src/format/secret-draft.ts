@@ -1,7 +1,7 @@
 // What a form holds for one secret, and the name under which a value is stored.
 
 /** Marks a stored secret where the API expects a file. */
-export const STORED = "secret:";
+export const STORED_PREFIX = "secret:";
 
 export type SecretSource = "value" | "stored" | "file" | "env" | "none";
 
@@ -14,19 +14,24 @@ export interface SecretDraft {
   kept?: string;
 }
 
-export function draftOf(env = "", file = ""): SecretDraft {
+export function secretDraftOf(env = "", file = ""): SecretDraft {
   if (env !== "") return { source: "env", text: env };
-  if (file.startsWith(STORED)) return { source: "value", text: "", kept: file.slice(STORED.length) };
+  if (file.startsWith(STORED_PREFIX)) return { source: "value", text: "", kept: file.slice(STORED_PREFIX.length) };
   return file === "" ? { text: "" } : { source: "file", text: file };
 }
 
 export const hasSecret = ({ source, text, kept }: SecretDraft) =>
   text.trim() !== "" || (source === "value" && kept !== undefined);
 
-type Known = { name: string; usedBy: readonly { name: string }[] };
+type ExistingSecret = { name: string; usedBy: readonly { name: string }[] };
 
 /** Chooses a name such as `stripe_token` that replaces nothing but the owner's own earlier value for this purpose. */
-export function nameFor(owner: string, purpose: string, kept: string | undefined, known: readonly Known[]): string {
+export function chooseSecretName(
+  owner: string,
+  purpose: string,
+  kept: string | undefined,
+  known: readonly ExistingSecret[],
+): string {
   const base = `${owner}_${purpose}`.toLowerCase().replaceAll(/[^a-z0-9_-]/g, "_");
   for (let count = 1; ; count++) {
     const name = count === 1 ? base : `${base}_${count}`;

@@ -1,3 +1,3 @@
 /** Quotes a string as one shell argument. */
-export const quoted = (text: string): string =>
+export const shellQuote = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -7,7 +7,7 @@ export function titleOf(name: string): string {
 }
 
 /** A message from the server, capitalised and with a full stop. */
-export const sentence = (text: string) =>
+export const toSentence = (text: string) =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`.replaceAll(/`([^`]*)`/g, "“$1”");
 
 /**

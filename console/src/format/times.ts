@@ -1,5 +1,5 @@
 // Formats and parses times. The API represents them as microseconds since 1970, in a bigint.
-export interface Clock {
+export interface ClockSettings {
   locale?: string;
   zone?: string;
   /** One of `dateFormats`, which overrides the locale. */
@@ -11,9 +11,9 @@ export const dateFormats = ["D MMM YYYY", "MMM D, YYYY", "DD/MM/YYYY", "MM/DD/YY
 
 type Format = Pick<Intl.DateTimeFormat, "format">;
 
-let formats = make({});
+let formats = createFormats({});
 
-function make({ locale, zone, dateFormat = "", twelveHours = false }: Clock) {
+function createFormats({ locale, zone, dateFormat = "", twelveHours = false }: ClockSettings) {
   const language = dateFormat === "" ? locale : dateFormat.startsWith("M") ? "en-US" : "en-GB";
   const format = (options: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat(language, { timeZone: zone, hourCycle: twelveHours ? "h12" : "h23", ...options });
@@ -53,11 +53,11 @@ function make({ locale, zone, dateFormat = "", twelveHours = false }: Clock) {
 }
 
 /** Sets the time zone and formats of all dates. A zone that this browser doesn't know falls back to its own. */
-export function setClock(clock: Clock) {
+export function setClock(clock: ClockSettings) {
   try {
-    formats = make(clock);
+    formats = createFormats(clock);
   } catch {
-    formats = make({ ...clock, zone: undefined });
+    formats = createFormats({ ...clock, zone: undefined });
   }
 }
 
@@ -101,7 +101,7 @@ export function periodName(key: string, short = false): string {
 }
 
 /** Rewrites the ISO dates in a sentence from the server in the user's date format. */
-export const withDates = (text: string) => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => periodName(day));
+export const localiseDates = (text: string) => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => periodName(day));
 
 /** An hour of a report, from 00 to 23. */
 export function hourLabel(key: string): string {
@@ -109,9 +109,9 @@ export function hourLabel(key: string): string {
   return formats.chosen.twelveHours ? `${hour % 12 || 12} ${hour < 12 ? "am" : "pm"}` : `${key}:00`;
 }
 
-export const micros = (at: Date | number): bigint => BigInt(+at) * 1000n;
+export const toMicros = (at: Date | number): bigint => BigInt(+at) * 1000n;
 export const toDate = (at: bigint): Date => new Date(Number(at / 1000n));
-export const now = (): bigint => micros(Date.now());
+export const now = (): bigint => toMicros(Date.now());
 
 /** The calendar day, for grouping: 2026-12-24. */
 export const dayKey = (at: bigint) => formats.key.format(toDate(at));
@@ -120,13 +120,13 @@ const daysBetween = (from: bigint, to: bigint) =>
   Math.round((Date.parse(dayKey(to)) - Date.parse(dayKey(from))) / 86_400_000);
 
 /** The whole instant with its zone, for hover, focus and copying. */
-export const exact = (at: bigint) => formats.exact.format(toDate(at));
+export const formatExactTime = (at: bigint) => formats.exact.format(toDate(at));
 
 export const clockTime = (at: bigint) => formats.time.format(toDate(at));
 export const clockSeconds = (at: bigint) => formats.seconds.format(toDate(at));
 
 /** "Today", "Yesterday", "Tomorrow", else the day in full. */
-export function day(at: bigint, today: bigint = now()): string {
+export function formatDay(at: bigint, today: bigint = now()): string {
   const away = daysBetween(today, at);
   if (away === 0) return "Today";
   if (away === -1) return "Yesterday";
@@ -135,30 +135,30 @@ export function day(at: bigint, today: bigint = now()): string {
 }
 
 /** A relative time within 24 hours, and a date beyond that: "3 min ago", "in 2 h", "24 Dec, 09:00". */
-export function when(at: bigint, from: bigint = now()): string {
+export function formatRelativeTime(at: bigint, from: bigint = now()): string {
   const away = Number(at - from) / 1e6;
   const distance = Math.abs(away);
   if (distance < 5) return "now";
-  if (distance < 86_400) return away < 0 ? `${span(distance, 1)} ago` : `in ${span(distance, 1)}`;
-  return moment(at, from);
+  if (distance < 86_400) return away < 0 ? `${formatDuration(distance, 1)} ago` : `in ${formatDuration(distance, 1)}`;
+  return formatDateTime(at, from);
 }
 
 /** A point in time in a sentence: "today at 09:00", "on Thu 24 Dec at 09:00". */
-export function at(time: bigint, from: bigint = now()): string {
+export function formatTimePhrase(time: bigint, from: bigint = now()): string {
   const away = daysBetween(from, time);
   const clock = clockTime(time);
   if (away === 0) return `today at ${clock}`;
   if (away === 1) return `tomorrow at ${clock}`;
   if (away === -1) return `yesterday at ${clock}`;
   const weekday = Math.abs(away) < 180 ? `${formats.weekday.format(toDate(time))} ` : "";
-  return `on ${weekday}${date(time, from)} at ${clock}`;
+  return `on ${weekday}${formatDate(time, from)} at ${clock}`;
 }
 
-export function date(at: bigint, from: bigint = now()): string {
+export function formatDate(at: bigint, from: bigint = now()): string {
   return (dayKey(at).slice(0, 4) === dayKey(from).slice(0, 4) ? formats.date : formats.year).format(toDate(at));
 }
 
-export const moment = (at: bigint, from: bigint = now()) => `${date(at, from)}, ${clockTime(at)}`;
+export const formatDateTime = (at: bigint, from: bigint = now()) => `${formatDate(at, from)}, ${clockTime(at)}`;
 
 const units = [
   ["d", 86_400],
@@ -168,7 +168,7 @@ const units = [
 ] as const;
 
 /** Formats a duration in at most `parts` units: "2 d 4 h". */
-export function span(seconds: number, parts = 2): string {
+export function formatDuration(seconds: number, parts = 2): string {
   if (seconds < 1) return seconds <= 0 ? "0 s" : `${Math.max(1, Math.round(seconds * 1000))} ms`;
   const first = units.findIndex(([, size]) => seconds >= size);
   const shown = units.slice(first, first + parts);
@@ -184,7 +184,7 @@ export function span(seconds: number, parts = 2): string {
 }
 
 /** Formats the time elapsed since `at`. */
-export const since = (at: bigint, from: bigint = now()) => span(Math.max(0, Number(from - at) / 1e6));
+export const formatElapsed = (at: bigint, from: bigint = now()) => formatDuration(Math.max(0, Number(from - at) / 1e6));
 
 /** A time as a `datetime-local` input has it, in the user's time zone: 2026-12-24T09:00. */
 export const localTime = (at: Date | number) => formats.wall.format(at).replace(" ", "T").slice(0, 16);

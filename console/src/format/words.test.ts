@@ -1,22 +1,32 @@
 import { beforeAll, expect, test } from "vitest";
-import { bytes, list, many, number, percent, setNumberLocale } from "./numbers";
+import { formatBytes, formatList, pluralise, formatNumber, formatPercent, setNumberLocale } from "./numbers";
 import { type Range, readSpan } from "./spans";
-import { at, day, exact, micros, moment, setClock, span, toDate, when } from "./times";
+import {
+  formatTimePhrase,
+  formatDay,
+  formatExactTime,
+  toMicros,
+  formatDateTime,
+  setClock,
+  formatDuration,
+  toDate,
+  formatRelativeTime,
+} from "./times";
 
 beforeAll(() => {
   setClock({ locale: "en-GB", zone: "Europe/Amsterdam" });
   setNumberLocale("en-GB");
 });
 
-const noon = micros(Date.UTC(2026, 11, 18, 11, 0));
+const noon = toMicros(Date.UTC(2026, 11, 18, 11, 0));
 const hour = 3_600_000_000n;
 
-test("numbers", () => {
-  expect(number(8771)).toBe("8,771");
-  expect(number(9_999_999n)).toBe("9,999,999");
-  expect(number(12_300_000)).toMatch(/^12.3m$/i);
-  expect(percent(41, 100)).toBe("41%");
-  expect([0, 1, 40, 9_960, 9_999, 10_000].map((part) => percent(part, 10_000))).toEqual([
+test("numbers, percentages, plurals and lists are formatted for display", () => {
+  expect(formatNumber(8771)).toBe("8,771");
+  expect(formatNumber(9_999_999n)).toBe("9,999,999");
+  expect(formatNumber(12_300_000)).toMatch(/^12.3m$/i);
+  expect(formatPercent(41, 100)).toBe("41%");
+  expect([0, 1, 40, 9_960, 9_999, 10_000].map((part) => formatPercent(part, 10_000))).toEqual([
     "0%",
     "<0.1%",
     "0.4%",
@@ -24,39 +34,39 @@ test("numbers", () => {
     ">99.9%",
     "100%",
   ]);
-  expect(percent(0, 0)).toBe("–");
-  expect(many(1, "execution")).toBe("1 execution");
-  expect(many(0n, "customer")).toBe("0 customers");
-  expect(list(["a", "b", "c"], "or")).toBe("a, b or c");
-  expect(bytes(210_000_000_000n)).toBe("210 GB");
+  expect(formatPercent(0, 0)).toBe("–");
+  expect(pluralise(1, "execution")).toBe("1 execution");
+  expect(pluralise(0n, "customer")).toBe("0 customers");
+  expect(formatList(["a", "b", "c"], "or")).toBe("a, b or c");
+  expect(formatBytes(210_000_000_000n)).toBe("210 GB");
 });
 
-test("spans have two units at most", () => {
-  expect(span(0)).toBe("0 s");
-  expect(span(0.25)).toBe("250 ms");
-  expect(span(187_200 + 59)).toBe("2 d 4 h");
-  expect(span(86_400)).toBe("1 d");
-  expect(span(86_399)).toBe("23 h 59 min");
-  expect(span(61, 1)).toBe("1 min");
+test("durations are formatted with at most two units", () => {
+  expect(formatDuration(0)).toBe("0 s");
+  expect(formatDuration(0.25)).toBe("250 ms");
+  expect(formatDuration(187_200 + 59)).toBe("2 d 4 h");
+  expect(formatDuration(86_400)).toBe("1 d");
+  expect(formatDuration(86_399)).toBe("23 h 59 min");
+  expect(formatDuration(61, 1)).toBe("1 min");
 });
 
-test("times are relative for a day, then with the date", () => {
-  expect(when(noon - 2_000_000n, noon)).toBe("now");
-  expect(when(noon - 3n * hour, noon)).toBe("3 h ago");
-  expect(when(noon + hour / 2n, noon)).toBe("in 30 min");
-  expect(when(noon + 6n * 24n * hour, noon)).toBe("24 Dec, 12:00");
-  expect(moment(noon - 400n * 24n * hour, noon)).toBe("13 Nov 2025, 12:00");
+test("times are relative within a day, and show the date beyond that", () => {
+  expect(formatRelativeTime(noon - 2_000_000n, noon)).toBe("now");
+  expect(formatRelativeTime(noon - 3n * hour, noon)).toBe("3 h ago");
+  expect(formatRelativeTime(noon + hour / 2n, noon)).toBe("in 30 min");
+  expect(formatRelativeTime(noon + 6n * 24n * hour, noon)).toBe("24 Dec, 12:00");
+  expect(formatDateTime(noon - 400n * 24n * hour, noon)).toBe("13 Nov 2025, 12:00");
 });
 
-test("days and sentences follow the time zone", () => {
-  expect(day(noon + 11n * hour, noon)).toBe("Today");
-  expect(day(noon + 12n * hour, noon)).toBe("Tomorrow");
-  expect(at(noon + 12n * hour, noon)).toBe("tomorrow at 00:00");
-  expect(at(noon + 6n * 24n * hour, noon)).toBe("on Thu 24 Dec at 12:00");
-  expect(exact(noon)).toBe("Fri, 18 Dec 2026, 12:00:00.000 GMT+01:00");
+test("day labels and time phrases follow the time zone", () => {
+  expect(formatDay(noon + 11n * hour, noon)).toBe("Today");
+  expect(formatDay(noon + 12n * hour, noon)).toBe("Tomorrow");
+  expect(formatTimePhrase(noon + 12n * hour, noon)).toBe("tomorrow at 00:00");
+  expect(formatTimePhrase(noon + 6n * 24n * hour, noon)).toBe("on Thu 24 Dec at 12:00");
+  expect(formatExactTime(noon)).toBe("Fri, 18 Dec 2026, 12:00:00.000 GMT+01:00");
 });
 
-test("a span in an address stays relative, and dates include their last day", () => {
+test("a period in a URL stays relative, and a date range includes its last day", () => {
   const now = toDate(noon);
   const days = (range: Range | undefined) => Number((range?.to ?? 0n) - (range?.from ?? 0n)) / 86_400e6;
   expect(days(readSpan("7d", now))).toBe(7);
@@ -64,5 +74,5 @@ test("a span in an address stays relative, and dates include their last day", ()
   expect(days(readSpan("today", now))).toBe(0.5);
   expect(days(readSpan("week", now))).toBe(4.5);
   expect(readSpan("soon", now)).toBeUndefined();
-  expect(readSpan("2d", now, true)?.to).toBe(micros(+now + 2 * 86_400_000));
+  expect(readSpan("2d", now, true)?.to).toBe(toMicros(+now + 2 * 86_400_000));
 });

@@ -2,7 +2,7 @@ import { useId, useRef } from "react";
 import { Link } from "../routing";
 import { toApiError } from "../api";
 import { logOut, useSession } from "../api/access/session";
-import { Button, ErrorBox, Icon, Quiet, useWrite } from "../components";
+import { Button, ErrorBox, Icon, MutedText, useWrite } from "../components";
 import { myName } from "../format/me";
 import style from "./account-menu.module.css";
 
@@ -27,7 +27,7 @@ export function AccountMenu() {
       </Button>
       <div ref={menu} id={id} popover="auto" className={style.menu}>
         <p>
-          <Quiet>{person.email}</Quiet>
+          <MutedText>{person.email}</MutedText>
         </p>
         <Link to={{ page: "settings", part: "me" }} onClick={close}>
           Profile

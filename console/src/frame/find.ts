@@ -1,17 +1,17 @@
 // Computes the results of the search box, best match first.
 import type { Identifier, Route } from "../routing";
 import type { IconName } from "../components";
-import { many } from "../format/numbers";
+import { pluralise } from "../format/numbers";
 import { journeyTitle } from "../format/states";
 
-export interface Found {
+export interface SearchResult {
   to: Route;
   words: string;
   kind: string;
   icon: IconName;
 }
 
-export interface Known {
+export interface SearchIndex {
   journeys: readonly { name: string; title: string }[];
   stages: readonly { journey: string; name: string; title: string }[];
   /** Pages that somebody saved under a name. */
@@ -78,28 +78,28 @@ export function identifiersOf(text: string, names: readonly string[]): Identifie
 
 const isExecution = (text: string) => /^[0-9a-f]{16}-[0-9a-f]{16}-\d+$/i.test(text);
 
-export function find(typed: string, known: Known): Found[] {
+export function searchConsole(typed: string, known: SearchIndex): SearchResult[] {
   const text = typed.trim();
   if (text === "") return [];
   const small = text.toLowerCase();
   const has = (...words: string[]) => words.some((word) => word.toLowerCase().includes(small));
-  const found: Found[] = [];
+  const found: SearchResult[] = [];
   if (isExecution(text))
     found.push({ to: { page: "execution", id: small }, words: text, kind: "record", icon: "executions" });
-  const named = identifiersOf(text, known.identifiers).map((customer): Found => ({
+  const named = identifiersOf(text, known.identifiers).map((customer): SearchResult => ({
     to: { page: "customer", customer },
     words: customer.value,
     kind: `customer by ${customer.name}`,
     icon: "customers",
   }));
-  const begun = known.customers.map(({ name, value, inside }): Found => ({
+  const begun = known.customers.map(({ name, value, inside }): SearchResult => ({
     to: { page: "customer", customer: { name, value } },
     words: value,
-    kind: `customer by ${name}${inside === 0 ? "" : `, in ${many(inside, "journey")}`}`,
+    kind: `customer by ${name}${inside === 0 ? "" : `, in ${pluralise(inside, "journey")}`}`,
     icon: "customers",
   }));
   // List the customers that the prefix search found first, then exact lookups for identifiers that it did not find.
-  const isNew = ({ to }: Found) =>
+  const isNew = ({ to }: SearchResult) =>
     to.page !== "customer" || !known.customers.some(({ value }) => value === to.customer?.value);
   const customers = [...begun, ...named.filter(isNew)];
   const surely = /[=@\d]/.test(text);
@@ -127,7 +127,7 @@ export function find(typed: string, known: Known): Found[] {
   }
   for (const [words, to, icon] of pages) if (has(words)) found.push({ to, words, kind: "page", icon });
   if (!surely) found.push(...customers);
-  const everyone: Found = {
+  const everyone: SearchResult = {
     to: { page: "customers", search: text },
     words: "Search all customers",
     kind: "these results are incomplete",

@@ -1,15 +1,15 @@
 import { Component, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
-import { needsOf, useCan, useRoute, write } from "../routing";
-import { Announcer, Button, ErrorBox, IconButton, Waiting } from "../components";
-import { clockSeconds, clockTime, micros } from "../format/times";
-import { refusal } from "../format/api-error";
+import { requiredPermission, useCan, useRoute, formatRoute } from "../routing";
+import { Announcer, Button, ErrorBox, IconButton, LoadingSkeleton } from "../components";
+import { clockSeconds, clockTime, toMicros } from "../format/times";
+import { localRefusal } from "../format/api-error";
 import { useConnection } from "../api";
 import { useIsSample } from "../api/journeys/sample";
 import { AccountMenu } from "./account-menu";
 import { ExposureBanner } from "./exposure";
 import style from "./frame.module.css";
 import { Navigation } from "./navigation";
-import { fetchAhead, pages } from "./pages";
+import { prefetchPages, pages } from "./pages";
 import { NoAccess } from "./permissions";
 import { Search } from "./search";
 import { PauseBanners, PauseButton } from "./sending";
@@ -17,7 +17,7 @@ import { SaveView } from "./views";
 import { WorkspaceStatus } from "./workspace-status";
 
 /** Contains a crash to the page that caused it. */
-class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
+class PageErrorBoundary extends Component<{ children: ReactNode }, { error?: unknown }> {
   override state: { error?: unknown } = {};
 
   static getDerivedStateFromError(error: unknown) {
@@ -27,7 +27,10 @@ class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
   override render() {
     if (this.state.error === undefined) return this.props.children;
     const error = {
-      ...refusal("This page crashed", "Other pages still work. Please report what you did, along with this message."),
+      ...localRefusal(
+        "This page crashed",
+        "Other pages still work. Please report what you did, along with this message.",
+      ),
       detail: String(this.state.error),
     };
     return (
@@ -40,10 +43,10 @@ class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
   }
 }
 
-function Heard() {
+function ConnectionStatus() {
   const { heardAt, lost } = useConnection();
   if (heardAt === 0) return null;
-  const at = micros(heardAt);
+  const at = toMicros(heardAt);
   return (
     <span className={lost ? style.lost : undefined}>
       {lost ? `Last updated ${clockTime(at)}` : `Updated ${clockSeconds(at)}`}
@@ -51,13 +54,13 @@ function Heard() {
   );
 }
 
-function LostBar() {
+function ConnectionLostBar() {
   const { heardAt, lost } = useConnection();
   return (
     <div role="status">
       {lost && (
         <div className={style.bar}>
-          The server is not responding{heardAt > 0 && ` (last updated ${clockTime(micros(heardAt))})`}. Retrying
+          The server is not responding{heardAt > 0 && ` (last updated ${clockTime(toMicros(heardAt))})`}. Retrying
           automatically.
         </div>
       )}
@@ -70,9 +73,9 @@ export function Frame() {
   const [open, setOpen] = useState(false);
   const isSample = useIsSample(place.workspace);
   const main = useRef<HTMLElement>(null);
-  const path = write({ ...place, rest: undefined }).split("#")[0];
+  const path = formatRoute({ ...place, rest: undefined }).split("#")[0];
   const before = useRef(path);
-  useEffect(fetchAhead, []);
+  useEffect(prefetchPages, []);
   useEffect(() => {
     // Keyboard and screen reader users start each new page at its top.
     if (before.current !== path) {
@@ -87,7 +90,7 @@ export function Frame() {
     window.addEventListener("keydown", close);
     return () => window.removeEventListener("keydown", close);
   }, [open]);
-  const Shown = useCan(needsOf(place)) ? (pages[place.page] ?? pages.nowhere) : NoAccess;
+  const Shown = useCan(requiredPermission(place)) ? (pages[place.page] ?? pages.nowhere) : NoAccess;
   return (
     <div className={style.frame}>
       <a
@@ -115,24 +118,24 @@ export function Frame() {
         <Search />
         {isSample && <span className={style.sample}>Sample data</span>}
         <div className={style.as}>
-          <Heard />
+          <ConnectionStatus />
           <PauseButton />
           <SaveView />
           <AccountMenu />
         </div>
       </header>
       <div>
-        <LostBar />
+        <ConnectionLostBar />
         <ExposureBanner />
         <PauseBanners />
         <main id="main" ref={main} tabIndex={-1} className={style.main}>
-          <Guard key={path}>
-            <Suspense fallback={<Waiting />}>
+          <PageErrorBoundary key={path}>
+            <Suspense fallback={<LoadingSkeleton />}>
               <WorkspaceStatus>
                 <Shown place={place} />
               </WorkspaceStatus>
             </Suspense>
-          </Guard>
+          </PageErrorBoundary>
         </main>
       </div>
       <Announcer />

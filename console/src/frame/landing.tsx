@@ -1,6 +1,6 @@
 // Chooses the workspace for an address that names none.
 import { type ReactNode, useEffect, useState } from "react";
-import { assumeWorkspace, defaultWorkspace, go, useRoute } from "../routing";
+import { assumeWorkspace, defaultWorkspace, navigate, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { useWorkspaces, WorkspaceState } from "../api/workspaces/workspaces";
 
@@ -14,7 +14,7 @@ export function rememberWorkspace(name: string) {
   }
 }
 
-function remembered(): string {
+function rememberedWorkspace(): string {
   try {
     return localStorage.getItem(storageKey) ?? defaultWorkspace;
   } catch {
@@ -23,10 +23,10 @@ function remembered(): string {
 }
 
 /** The user's last choice if it is still available, or else `default`, or else their first workspace. */
-function usePreferred(): string | undefined {
+function usePreferredWorkspace(): string | undefined {
   const { everywhere, workspaces } = useSession();
   const { data, error } = useWorkspaces();
-  const last = remembered();
+  const last = rememberedWorkspace();
   if (last === defaultWorkspace && (everywhere || workspaces.includes(last))) return last;
   if (!data) return error && defaultWorkspace;
   const names = data.workspaces.filter(({ state }) => state === WorkspaceState.ACTIVE).map(({ name }) => name);
@@ -35,11 +35,11 @@ function usePreferred(): string | undefined {
 
 function Redirect({ setLanded }: { setLanded: (landed: boolean) => void }) {
   const { page } = useRoute();
-  const preferred = usePreferred();
+  const preferred = usePreferredWorkspace();
   useEffect(() => {
     if (preferred === undefined) return;
     assumeWorkspace(preferred);
-    if (page === "home" && preferred !== defaultWorkspace) go({ page, workspace: preferred }, true);
+    if (page === "home" && preferred !== defaultWorkspace) navigate({ page, workspace: preferred }, true);
     setLanded(true);
   }, [preferred, page, setLanded]);
   return null;

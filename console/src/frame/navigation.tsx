@@ -1,8 +1,8 @@
 import { useId } from "react";
-import { Link, needsOf, type Route, usePermissions, useRoute } from "../routing";
+import { Link, requiredPermission, type Route, usePermissions, useRoute } from "../routing";
 import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
-import { Icon, type IconName, Spoken } from "../components";
+import { Icon, type IconName, ScreenReaderText } from "../components";
 import style from "./frame.module.css";
 import { useProblems } from "./problems";
 import { SavedViews } from "./views";
@@ -86,7 +86,7 @@ function Group({ title, entries, problems, close }: GroupProps) {
               {label}
               {problems[to.page] && (
                 <span className={style.dot} title={problems[to.page]}>
-                  <Spoken>, {problems[to.page]}</Spoken>
+                  <ScreenReaderText>, {problems[to.page]}</ScreenReaderText>
                 </span>
               )}
             </Link>
@@ -106,7 +106,7 @@ export function Navigation({ open, close }: { open: boolean; close: () => void }
     <Group
       key={title}
       title={title}
-      entries={entries.filter(({ to }) => can(needsOf(to)) && (to.page !== "inbox" || inbox?.enabled))}
+      entries={entries.filter(({ to }) => can(requiredPermission(to)) && (to.page !== "inbox" || inbox?.enabled))}
       problems={problems}
       close={close}
     />

@@ -1,9 +1,9 @@
 import { useState } from "react";
-import { change, ifSupported, refreshAll } from "../api";
+import { callWrite, ifSupported, refreshAll } from "../api";
 import { Workspaces } from "../api/workspaces/workspaces";
-import { Check, Decision, TextField } from "../components";
+import { Checkbox, ConfirmDialog, TextField } from "../components";
 import { RecordingCheck } from "../components/recording-check";
-import { bind } from "../components/submit";
+import { bindInput } from "../components/submit";
 import { TimeZoneField } from "../components/time-zone-field";
 import { myName } from "../format/me";
 import { zoneName } from "../format/times";
@@ -30,7 +30,7 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
   const isValid = validName.test(name);
   const create = async () => {
     await ifSupported(recordEverything, (records) =>
-      change(Workspaces.method.create, {
+      callWrite(Workspaces.method.create, {
         workspace: name,
         settings: { title, timeZone, sandbox, recordEverything: records },
         actor: myName(),
@@ -40,7 +40,7 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
     created(name);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="New workspace"
       verb="Create workspace"
       done="Workspace created"
@@ -48,22 +48,22 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
       close={close}
       act={create}
     >
-      <TextField label="Title" data-first {...bind(title, setTitle)} />
+      <TextField label="Title" data-first {...bindInput(title, setTitle)} />
       <TextField
         label="Name"
         code
         hint="Used in URLs and the API. It can’t be changed or reused."
         error={name && !isValid ? "Start with a lower-case letter, then use letters, digits, - and _." : undefined}
-        {...bind(name, setTyped)}
+        {...bindInput(name, setTyped)}
       />
-      <TimeZoneField {...bind(timeZone, setTimeZone)} />
+      <TimeZoneField {...bindInput(timeZone, setTimeZone)} />
       <RecordingCheck checked={recordEverything} set={setRecordEverything} />
-      <Check
+      <Checkbox
         label="Sandbox"
         hint="Emails, webhooks and worker calls are captured instead of sent. This can’t be changed later."
         checked={sandbox}
         onChange={({ target }) => setSandbox(target.checked)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -5,7 +5,7 @@ import type { Route, WorkspaceRoute } from "../routing";
 type PageOf<P extends Route["page"]> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
 export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 
-const load = {
+const pageLoaders = {
   home: () => import("../pages/home/home"),
   alerts: () => import("../pages/alerts/alerts"),
   paths: () => import("../pages/paths/paths"),
@@ -46,17 +46,17 @@ const load = {
   nowhere: () => import("../pages/nowhere/nowhere"),
 };
 
-const ahead: (() => Promise<void>)[] = [];
+const prefetchers: (() => Promise<void>)[] = [];
 
 /**
  * Wraps a lazily loaded page. A prefetched page bypasses `React.lazy`, which would still suspend and could delay it by
  * 300 ms.
  */
-function page<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P> }>): AnyPage {
+function lazyPage<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P> }>): AnyPage {
   // The cast is safe, because a page only ever receives its own kind of route.
   const late = lazy(loads) as unknown as AnyPage;
   let ready: AnyPage | undefined;
-  ahead.push(async () => {
+  prefetchers.push(async () => {
     ready = (await loads()).default as unknown as AnyPage;
   });
   return function Page({ place }) {
@@ -67,48 +67,48 @@ function page<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P>
 }
 
 export const pages: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
-  home: page<"home">(load.home),
-  alerts: page<"alerts">(load.alerts),
-  paths: page<"paths">(load.paths),
-  definitions: page<"definitions">(load.definitions),
-  definition: page<"definition">(load.definition),
-  analytics: page<"analytics">(load.analytics),
-  dashboard: page<"dashboard">(load.dashboard),
-  journeys: page<"journeys">(load.journeys),
-  journey: page<"journey">(load.journey),
-  executions: page<"executions">(load.executions),
-  execution: page<"execution">(load.execution),
-  batches: page<"batches">(load.batches),
-  records: page<"records">(load.records),
-  export: page<"export">(load.export),
-  customer: page<"customer">(load.customer),
-  customers: page<"customers">(load.customers),
-  "log-import": page<"log-import">(load.logImport),
-  "customer-import": page<"customer-import">(load.customerImport),
-  enrol: page<"enrol">(load.enrol),
-  audiences: page<"audiences">(load.audiences),
-  audience: page<"audience">(load.audience),
-  "audience-editor": page<"audience-editor">(load.audienceEditor),
-  broadcasts: page<"broadcasts">(load.broadcasts),
-  "new-broadcast": page<"new-broadcast">(load.newBroadcast),
-  catalogue: page<"catalogue">(load.catalogue),
-  feed: page<"feed">(load.feed),
-  builder: page<"builder">(load.builder),
-  templates: page<"templates">(load.templates),
-  template: page<"template">(load.template),
-  inbox: page<"inbox">(load.inbox),
-  suppressions: page<"suppressions">(load.suppressions),
-  tasks: page<"tasks">(load.tasks),
-  signals: page<"signals">(load.signals),
-  integrations: page<"integrations">(load.integrations),
-  hooks: page<"hooks">(load.hooks),
-  cluster: page<"cluster">(load.cluster),
-  settings: page<"settings">(load.settings),
-  nowhere: page<"nowhere">(load.nowhere),
+  home: lazyPage<"home">(pageLoaders.home),
+  alerts: lazyPage<"alerts">(pageLoaders.alerts),
+  paths: lazyPage<"paths">(pageLoaders.paths),
+  definitions: lazyPage<"definitions">(pageLoaders.definitions),
+  definition: lazyPage<"definition">(pageLoaders.definition),
+  analytics: lazyPage<"analytics">(pageLoaders.analytics),
+  dashboard: lazyPage<"dashboard">(pageLoaders.dashboard),
+  journeys: lazyPage<"journeys">(pageLoaders.journeys),
+  journey: lazyPage<"journey">(pageLoaders.journey),
+  executions: lazyPage<"executions">(pageLoaders.executions),
+  execution: lazyPage<"execution">(pageLoaders.execution),
+  batches: lazyPage<"batches">(pageLoaders.batches),
+  records: lazyPage<"records">(pageLoaders.records),
+  export: lazyPage<"export">(pageLoaders.export),
+  customer: lazyPage<"customer">(pageLoaders.customer),
+  customers: lazyPage<"customers">(pageLoaders.customers),
+  "log-import": lazyPage<"log-import">(pageLoaders.logImport),
+  "customer-import": lazyPage<"customer-import">(pageLoaders.customerImport),
+  enrol: lazyPage<"enrol">(pageLoaders.enrol),
+  audiences: lazyPage<"audiences">(pageLoaders.audiences),
+  audience: lazyPage<"audience">(pageLoaders.audience),
+  "audience-editor": lazyPage<"audience-editor">(pageLoaders.audienceEditor),
+  broadcasts: lazyPage<"broadcasts">(pageLoaders.broadcasts),
+  "new-broadcast": lazyPage<"new-broadcast">(pageLoaders.newBroadcast),
+  catalogue: lazyPage<"catalogue">(pageLoaders.catalogue),
+  feed: lazyPage<"feed">(pageLoaders.feed),
+  builder: lazyPage<"builder">(pageLoaders.builder),
+  templates: lazyPage<"templates">(pageLoaders.templates),
+  template: lazyPage<"template">(pageLoaders.template),
+  inbox: lazyPage<"inbox">(pageLoaders.inbox),
+  suppressions: lazyPage<"suppressions">(pageLoaders.suppressions),
+  tasks: lazyPage<"tasks">(pageLoaders.tasks),
+  signals: lazyPage<"signals">(pageLoaders.signals),
+  integrations: lazyPage<"integrations">(pageLoaders.integrations),
+  hooks: lazyPage<"hooks">(pageLoaders.hooks),
+  cluster: lazyPage<"cluster">(pageLoaders.cluster),
+  settings: lazyPage<"settings">(pageLoaders.settings),
+  nowhere: lazyPage<"nowhere">(pageLoaders.nowhere),
 };
 
 /** Prefetches the other pages while the browser is idle, so that they open immediately. */
-export function fetchAhead() {
+export function prefetchPages() {
   const idle = globalThis.requestIdleCallback ?? ((work: () => void) => setTimeout(work, 500));
-  for (const fetch of ahead) idle(() => void fetch().catch(() => undefined));
+  for (const fetch of prefetchers) idle(() => void fetch().catch(() => undefined));
 }

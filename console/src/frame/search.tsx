@@ -1,17 +1,17 @@
 import { type KeyboardEvent, useId, useLayoutEffect, useMemo, useRef, useState } from "react";
-import { go, needsOf, usePermissions, useRoute } from "../routing";
-import { Icon, Spoken } from "../components";
-import { Executions, Journeys, matching, useAnswer, useFound, useRead } from "../api";
+import { navigate, requiredPermission, usePermissions, useRoute } from "../routing";
+import { Icon, ScreenReaderText } from "../components";
+import { Executions, Journeys, matchingIdentifier, useApiQuery, useCustomerSearch, useRead } from "../api";
 import { useJourneys } from "../api/journeys/journey";
-import { placeOf, useViews } from "../api/workspaces/views";
-import type { Found } from "./find";
+import { viewRoute, useViews } from "../api/workspaces/views";
+import type { SearchResult } from "./find";
 import style from "./search.module.css";
 
 const loadFind = () => import("./find");
 const customerLimit = 8;
 
-function useKnown(workspace: string, text: string, wanted: boolean) {
-  const result = useFound(workspace, wanted ? text : "", customerLimit).data;
+function useSearchIndex(workspace: string, text: string, wanted: boolean) {
+  const result = useCustomerSearch(workspace, wanted ? text : "", customerLimit).data;
   const begun = result?.customers ?? [];
   const views = useViews(workspace);
   const once = { every: false, when: wanted } as const;
@@ -24,12 +24,12 @@ function useKnown(workspace: string, text: string, wanted: boolean) {
   const textOf = useJourneys(workspace, versions);
   return {
     customers: begun.flatMap((customer) => {
-      const identifier = matching(customer, text);
+      const identifier = matchingIdentifier(customer, text);
       return identifier ? [{ name: identifier.name, value: identifier.value, inside: customer.inside }] : [];
     }),
     incomplete: !!result && (result.missingShards.length > 0 || (result.more && begun.length < customerLimit)),
     journeys: journeys ?? [],
-    views: views.map((view) => ({ name: view.name, to: placeOf(workspace, view) })),
+    views: views.map((view) => ({ name: view.name, to: viewRoute(workspace, view) })),
     stages: versions.flatMap((version) =>
       (textOf(version)?.stages ?? []).map(({ name, title }) => ({ journey: version.name, name, title })),
     ),
@@ -48,9 +48,9 @@ export function Search() {
   const id = useId();
   const can = usePermissions();
   // The search code is loaded separately, so that it does not delay the first page.
-  const find = useAnswer(["search code"], loadFind, { every: false }).data?.find;
-  const known = useKnown(workspace, text, open);
-  const permitted = (all: Found[]) => all.filter(({ to }) => can(needsOf(to)));
+  const find = useApiQuery(["search code"], loadFind, { every: false }).data?.searchConsole;
+  const known = useSearchIndex(workspace, text, open);
+  const permitted = (all: SearchResult[]) => all.filter(({ to }) => can(requiredPermission(to)));
   const found = permitted(find?.(text, known) ?? []);
   const chosen = Math.min(at, found.length - 1);
 
@@ -71,15 +71,15 @@ export function Search() {
     return () => window.removeEventListener("keydown", focus);
   }, []);
 
-  const choose = (one: Found) => {
+  const choose = (one: SearchResult) => {
     setOpen(false);
     setText("");
     input.current?.blur();
-    go({ ...one.to, workspace });
+    navigate({ ...one.to, workspace });
   };
   // A fast typist can press Enter before the search code has loaded.
   const chooseOnceLoaded = async () => {
-    const [first] = permitted((await loadFind()).find(text, known));
+    const [first] = permitted((await loadFind()).searchConsole(text, known));
     if (first && input.current?.value === text) choose(first);
   };
   const key = (event: KeyboardEvent) => {
@@ -127,7 +127,7 @@ export function Search() {
           onKeyDown={key}
         />
         <kbd>
-          <Spoken>Key: </Spoken>/
+          <ScreenReaderText>Key: </ScreenReaderText>/
         </kbd>
       </div>
       <ul id={`${id}-list`} className={style.list} role="listbox" aria-label="Found" hidden={!shown}>

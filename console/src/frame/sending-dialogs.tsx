@@ -1,29 +1,29 @@
 // Confirms pausing, resuming and discarding outgoing messages.
 import { useState } from "react";
-import type { Read } from "../api";
+import type { ReadState } from "../api";
 import {
-  CLUSTER,
+  CLUSTER_SCOPE,
   discardMessages,
   pauseSending,
   resumeSending,
   type SendingPause,
   type SendingStatus,
   useSending,
-  waitingIn,
+  formatWaitingMessages,
 } from "../api/messaging/sending";
-import { Decision, ErrorBox, SelectField, Table, TextField, useWho, Waiting } from "../components";
-import { number } from "../format/numbers";
+import { ConfirmDialog, ErrorBox, SelectField, Table, TextField, useActorFields, LoadingSkeleton } from "../components";
+import { formatNumber } from "../format/numbers";
 import { titleOf } from "../format/states";
 
-const placeOf = (scope: string) => (scope === CLUSTER ? "all workspaces" : "this workspace");
+const describeScope = (scope: string) => (scope === CLUSTER_SCOPE ? "all workspaces" : "this workspace");
 
 export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => void }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [scope, setScope] = useState(scopes[0] ?? "");
   const [reason, setReason] = useState("");
   return (
-    <Decision
-      title={`Pause sending in ${placeOf(scope)}`}
+    <ConfirmDialog
+      title={`Pause sending in ${describeScope(scope)}`}
       verb="Pause now"
       danger
       needs={who.needs}
@@ -39,7 +39,7 @@ export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => 
         <SelectField label="Apply to" value={scope} onChange={(event) => setScope(event.target.value)}>
           {scopes.map((one) => (
             <option key={one} value={one}>
-              {titleOf(placeOf(one))}
+              {titleOf(describeScope(one))}
             </option>
           ))}
         </SelectField>
@@ -51,7 +51,7 @@ export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => 
         value={reason}
         onChange={(event) => setReason(event.target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -60,8 +60,8 @@ interface Props {
   close: () => void;
 }
 
-function Backlog({ read, scope, journey = "" }: { read: Read<SendingStatus>; scope: string; journey?: string }) {
-  if (!read.data) return read.error ? <ErrorBox error={read.error} /> : <Waiting />;
+function Backlog({ read, scope, journey = "" }: { read: ReadState<SendingStatus>; scope: string; journey?: string }) {
+  if (!read.data) return read.error ? <ErrorBox error={read.error} /> : <LoadingSkeleton />;
   const rows = read.data.waiting.filter((row) => journey === "" || row.journey === journey);
   return (
     <>
@@ -75,25 +75,25 @@ function Backlog({ read, scope, journey = "" }: { read: Read<SendingStatus>; sco
               key: "journey",
               title: "Journey",
               main: true,
-              render: (row) => (scope === CLUSTER ? `${row.workspace} / ${row.journey}` : row.journey),
+              render: (row) => (scope === CLUSTER_SCOPE ? `${row.workspace} / ${row.journey}` : row.journey),
             },
             { key: "kind", title: "Kind", render: (row) => titleOf(row.kind) },
-            { key: "count", title: "Waiting", number: true, render: (row) => number(row.count) },
+            { key: "count", title: "Waiting", number: true, render: (row) => formatNumber(row.count) },
           ]}
         />
       )}
-      <p>Total: {waitingIn(read.data, journey)}.</p>
+      <p>Total: {formatWaitingMessages(read.data, journey)}.</p>
     </>
   );
 }
 
 export function ResumeDialog({ pause, close }: Props) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const read = useSending(pause.workspace, true);
   const hasOthers = read.data?.pauses.some(({ workspace }) => workspace !== pause.workspace);
   return (
-    <Decision
-      title={`Resume sending in ${placeOf(pause.workspace)}`}
+    <ConfirmDialog
+      title={`Resume sending in ${describeScope(pause.workspace)}`}
       verb="Resume now"
       needs={who.needs}
       close={close}
@@ -103,7 +103,7 @@ export function ResumeDialog({ pause, close }: Props) {
       <p>
         Waiting messages will be checked against opt-outs, caps and quiet hours, and then sent.{" "}
         {hasOthers &&
-          (pause.workspace === CLUSTER
+          (pause.workspace === CLUSTER_SCOPE
             ? "Workspaces that were paused separately stay paused."
             : "They keep waiting while the whole cluster is paused.")}
       </p>
@@ -115,18 +115,18 @@ export function ResumeDialog({ pause, close }: Props) {
       )}
       <Backlog read={read} scope={pause.workspace} />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function DiscardDialog({ pause, close }: Props) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const read = useSending(pause.workspace, true);
   const [journey, setJourney] = useState("");
   const journeys = new Set(["", ...(read.data?.waiting.map((row) => row.journey) ?? []), journey]);
   return (
-    <Decision
-      title={`Discard waiting messages in ${placeOf(pause.workspace)}`}
+    <ConfirmDialog
+      title={`Discard waiting messages in ${describeScope(pause.workspace)}`}
       verb="Discard permanently"
       danger
       ready={read.data !== undefined}
@@ -139,7 +139,7 @@ export function DiscardDialog({ pause, close }: Props) {
         These messages will never be sent, even required ones such as receipts. You can’t undo this. Sending stays
         paused.
       </p>
-      {pause.workspace !== CLUSTER && (
+      {pause.workspace !== CLUSTER_SCOPE && (
         <SelectField label="Journey" value={journey} onChange={(event) => setJourney(event.target.value)}>
           {[...journeys].map((name) => (
             <option key={name} value={name}>
@@ -150,6 +150,6 @@ export function DiscardDialog({ pause, close }: Props) {
       )}
       <Backlog read={read} scope={pause.workspace} journey={journey} />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -2,32 +2,35 @@
 import { lazy, Suspense, useState } from "react";
 import { createPortal } from "react-dom";
 import { useCan, useRoute } from "../routing";
-import { CLUSTER, type SendingPause, useSending, waitingIn } from "../api/messaging/sending";
+import { CLUSTER_SCOPE, type SendingPause, useSending, formatWaitingMessages } from "../api/messaging/sending";
 import { Button, Icon } from "../components";
-import { many } from "../format/numbers";
-import { moment } from "../format/times";
+import { pluralise } from "../format/numbers";
+import { formatDateTime } from "../format/times";
 import bannerStyle from "./banner.module.css";
 import style from "./sending.module.css";
 
-const dialogs = () => import("./sending-dialogs");
-const PauseDialog = lazy(async () => ({ default: (await dialogs()).PauseDialog }));
-const ResumeDialog = lazy(async () => ({ default: (await dialogs()).ResumeDialog }));
-const DiscardDialog = lazy(async () => ({ default: (await dialogs()).DiscardDialog }));
+const loadDialogs = () => import("./sending-dialogs");
+const PauseDialog = lazy(async () => ({ default: (await loadDialogs()).PauseDialog }));
+const ResumeDialog = lazy(async () => ({ default: (await loadDialogs()).ResumeDialog }));
+const DiscardDialog = lazy(async () => ({ default: (await loadDialogs()).DiscardDialog }));
 
 /** The pauses that affect the current workspace. Operators may be able to read only the cluster's. */
 function usePauses() {
   const { workspace } = useRoute();
-  const scope = useCan("journeys.read") ? workspace : CLUSTER;
+  const scope = useCan("journeys.read") ? workspace : CLUSTER_SCOPE;
   const { data } = useSending(scope, false);
-  return data?.pauses.filter((pause) => [CLUSTER, workspace].includes(pause.workspace)) ?? [];
+  return data?.pauses.filter((pause) => [CLUSTER_SCOPE, workspace].includes(pause.workspace)) ?? [];
 }
 
 export function PauseButton() {
   const { workspace } = useRoute();
   const pauses = usePauses();
-  const allowed = [useCan("journeys.publish") ? [workspace] : [], useCan("cluster.change") ? [CLUSTER] : []].flat();
+  const allowed = [
+    useCan("journeys.publish") ? [workspace] : [],
+    useCan("cluster.change") ? [CLUSTER_SCOPE] : [],
+  ].flat();
   const scopes = allowed.filter((scope) => !pauses.some((pause) => pause.workspace === scope));
-  const remaining = scopes[0] === CLUSTER ? "Pause all workspaces" : "Pause this workspace";
+  const remaining = scopes[0] === CLUSTER_SCOPE ? "Pause all workspaces" : "Pause this workspace";
   const label = pauses.length === 0 ? "Pause sending" : remaining;
   const [offered, setOffered] = useState<string[]>();
   return (
@@ -53,7 +56,7 @@ export const PauseBanners = () => usePauses().map((pause) => <Banner key={pause.
 
 function Banner({ known }: { known: SendingPause }) {
   const { workspace } = useRoute();
-  const isCluster = known.workspace === CLUSTER;
+  const isCluster = known.workspace === CLUSTER_SCOPE;
   const scope = useCan("cluster.read") ? known.workspace : workspace;
   const [wasDiscarding, setWasDiscarding] = useState(false);
   const { data: status } = useSending(scope, false, { every: wasDiscarding ? 1_000 : undefined });
@@ -68,9 +71,9 @@ function Banner({ known }: { known: SendingPause }) {
       <p role="status">
         <b>Sending is paused in {isCluster ? "all workspaces" : "this workspace"}.</b>{" "}
         {pause.holdsTimers && "Timers are on hold too, while signals are resent after a restore. "}
-        {isDiscarding ? "Discarding messages…" : counted && `Waiting: ${waitingIn(counted)}.`}{" "}
-        {pause.discard?.finished && `Discarded: ${many(pause.discard.discarded, "message")}. `}
-        Paused {pause.actor && `by ${pause.actor} `}on {moment(pause.since)}
+        {isDiscarding ? "Discarding messages…" : counted && `Waiting: ${formatWaitingMessages(counted)}.`}{" "}
+        {pause.discard?.finished && `Discarded: ${pluralise(pause.discard.discarded, "message")}. `}
+        Paused {pause.actor && `by ${pause.actor} `}on {formatDateTime(pause.since)}
         {pause.reason ? `. Reason: ${pause.reason}` : "."}
       </p>
       <Button

@@ -1,29 +1,40 @@
 // The dialogs that save the current view and delete a saved one.
 import { useState } from "react";
-import { Decision, TextField } from "../components";
+import { ConfirmDialog, TextField } from "../components";
 import { myName } from "../format/me";
-import { when } from "../format/times";
-import { Failed, refusal } from "../format/api-error";
-import { change, refreshAll } from "../api";
+import { formatRelativeTime } from "../format/times";
+import { OperationError, localRefusal } from "../format/api-error";
+import { callWrite, refreshAll } from "../api";
 import { useViews, type View, Views } from "../api/workspaces/views";
 
-export function Save({ workspace, address, close }: { workspace: string; address: string; close: () => void }) {
+export function SaveViewDialog({
+  workspace,
+  address,
+  close,
+}: {
+  workspace: string;
+  address: string;
+  close: () => void;
+}) {
   const views = useViews(workspace);
   const [name, setName] = useState("");
   const given = name.trim();
   const known = views.find((view) => view.name === given);
   const act = async () => {
     const request = { workspace, name: given, address, expectedRevision: known?.revision ?? 0n, actor: myName() };
-    const { saved } = await change(Views.method.put, request);
+    const { saved } = await callWrite(Views.method.put, request);
     if (!saved) {
-      throw new Failed(
-        refusal("Someone else just saved a view with this name", "Choose another name, or save again to replace it."),
+      throw new OperationError(
+        localRefusal(
+          "Someone else just saved a view with this name",
+          "Choose another name, or save again to replace it.",
+        ),
       );
     }
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Save this view"
       verb={known ? "Replace" : "Save"}
       needs={given === "" ? ["a name"] : []}
@@ -36,33 +47,34 @@ export function Save({ workspace, address, close }: { workspace: string; address
         label="Name"
         hint={
           known
-            ? `${known.actor || "Someone"} saved a view with this name ${when(known.savedAt)}.`
+            ? `${known.actor || "Someone"} saved a view with this name ${formatRelativeTime(known.savedAt)}.`
             : "Appears in the navigation for everyone in this workspace."
         }
         value={name}
         maxLength={100}
         onChange={({ target }) => setName(target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function Saved({ workspace, view, close }: { workspace: string; view: View; close: () => void }) {
+export function SavedViewDialog({ workspace, view, close }: { workspace: string; view: View; close: () => void }) {
   return (
-    <Decision
+    <ConfirmDialog
       title={view.name}
       verb="Delete view"
       danger
       close={close}
       act={async () => {
-        await change(Views.method.delete, { workspace, name: view.name, actor: myName() });
+        await callWrite(Views.method.delete, { workspace, name: view.name, actor: myName() });
         void refreshAll();
       }}
       done="View deleted"
     >
       <p>
-        {view.actor || "Someone"} saved this page {when(view.savedAt)}. Deleting the view doesn't affect any data.
+        {view.actor || "Someone"} saved this page {formatRelativeTime(view.savedAt)}. Deleting the view doesn't affect
+        any data.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

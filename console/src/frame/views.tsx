@@ -1,23 +1,23 @@
 // Saved views: in the navigation, and the button that saves one.
 import { useState } from "react";
-import { Link, needsOf, usePermissions, useRoute } from "../routing";
+import { Link, requiredPermission, usePermissions, useRoute } from "../routing";
 import { Icon, IconButton } from "../components";
-import { useAnswer } from "../api";
-import { addressOf, placeOf, useViews } from "../api/workspaces/views";
+import { useApiQuery } from "../api";
+import { viewAddress, viewRoute, useViews } from "../api/workspaces/views";
 import style from "./frame.module.css";
 
 /** The rows that fit below the pages in a window 900 px high. */
-const rows = 4;
+const MAX_VISIBLE_ROWS = 4;
 
 export function SavedViews({ close }: { close: () => void }) {
   const place = useRoute();
   const can = usePermissions();
-  const views = useViews(place.workspace).filter((view) => can(needsOf(placeOf(place.workspace, view))));
-  const here = addressOf(place);
+  const views = useViews(place.workspace).filter((view) => can(requiredPermission(viewRoute(place.workspace, view))));
+  const here = viewAddress(place);
   const [expanded, setExpanded] = useState(false);
   if (views.length === 0) return null;
-  const overflows = views.length > rows;
-  const shown = overflows && !expanded ? views.slice(0, rows - 1) : views;
+  const overflows = views.length > MAX_VISIBLE_ROWS;
+  const shown = overflows && !expanded ? views.slice(0, MAX_VISIBLE_ROWS - 1) : views;
   return (
     <>
       <h2 className={style.group}>Saved views</h2>
@@ -25,7 +25,7 @@ export function SavedViews({ close }: { close: () => void }) {
         {shown.map((view) => (
           <li key={view.name}>
             <Link
-              to={placeOf(place.workspace, view)}
+              to={viewRoute(place.workspace, view)}
               aria-current={view.address === here ? "page" : undefined}
               onClick={close}
             >
@@ -49,10 +49,10 @@ export function SavedViews({ close }: { close: () => void }) {
 export function SaveView() {
   const place = useRoute();
   const [open, setOpen] = useState(false);
-  const address = addressOf(place);
+  const address = viewAddress(place);
   const view = useViews(place.workspace).find((one) => one.address === address);
   // The dialogs are loaded separately, so that they do not delay the first page.
-  const dialogs = useAnswer(["view dialogs"], () => import("./view-dialogs"), { every: false }).data;
+  const dialogs = useApiQuery(["view dialogs"], () => import("./view-dialogs"), { every: false }).data;
   if (address === undefined) return null;
   const close = () => setOpen(false);
   return (
@@ -68,9 +68,9 @@ export function SaveView() {
       {open &&
         dialogs &&
         (view ? (
-          <dialogs.Saved workspace={place.workspace} view={view} close={close} />
+          <dialogs.SavedViewDialog workspace={place.workspace} view={view} close={close} />
         ) : (
-          <dialogs.Save workspace={place.workspace} address={address} close={close} />
+          <dialogs.SaveViewDialog workspace={place.workspace} address={address} close={close} />
         ))}
     </>
   );

@@ -4,10 +4,10 @@ import { Link, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { QUOTAS, useWorkspace, WorkspaceState } from "../api/workspaces/workspaces";
 import { Notice } from "../components";
-import { percent } from "../format/numbers";
+import { formatPercent } from "../format/numbers";
 import style from "./frame.module.css";
 
-const Unavailable = lazy(() => import("./workspace-unavailable"));
+const WorkspaceUnavailable = lazy(() => import("./workspace-unavailable"));
 
 export function WorkspaceStatus({ children }: { children: ReactNode }) {
   const route = useRoute();
@@ -15,9 +15,9 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
   const { data, error } = useWorkspace(route.workspace, 30_000);
   const isPersonal = route.page === "settings" && ["me", "security"].includes(route.part);
   if (route.page === "cluster" || isPersonal) return children;
-  if (guarded && error?.cause === "no_workspace") return <Unavailable name={route.workspace} />;
+  if (guarded && error?.cause === "no_workspace") return <WorkspaceUnavailable name={route.workspace} />;
   if (data?.workspace && data.workspace.state !== WorkspaceState.ACTIVE) {
-    return <Unavailable name={route.workspace} deleted={data.workspace} />;
+    return <WorkspaceUnavailable name={route.workspace} deleted={data.workspace} />;
   }
   const warnings = data?.usage.filter(({ warning }) => warning) ?? [];
   const isQuotaPage = route.page === "settings" && route.part === "quotas";
@@ -40,7 +40,7 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
               const known = QUOTAS.find((one) => one.quota === quota);
               const state = reached
                 ? `quota reached. ${known?.effect ?? ""}`
-                : `${percent(used, limit)} of quota used.`;
+                : `${formatPercent(used, limit)} of quota used.`;
               return `${known?.title ?? quota}: ${state} `;
             })}
             <Link to={{ page: "settings", part: "quotas" }}>View usage</Link>

@@ -1,18 +1,18 @@
 import { lazy, Suspense, useId, useRef, useState } from "react";
-import { go, type Route, useRoute } from "../routing";
+import { navigate, type Route, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
-import { titleOf, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces/workspaces";
-import { Icon, Quiet, SearchField, ErrorBox } from "../components";
+import { workspaceDisplayName, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces/workspaces";
+import { Icon, MutedText, SearchField, ErrorBox } from "../components";
 import { rememberWorkspace } from "./landing";
 import style from "./workspace-switcher.module.css";
 
 const NewWorkspace = lazy(() => import("./new-workspace"));
 
 /** Longer lists get a search box. */
-const searchFrom = 8;
+const SEARCH_BOX_THRESHOLD = 8;
 
 /** The nearest page that makes sense in another workspace, where this one's journeys and customers don't exist. */
-function equivalent(route: Route): Route {
+function equivalentRoute(route: Route): Route {
   switch (route.page) {
     case "settings":
       return { page: "settings", part: route.part };
@@ -50,13 +50,18 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
   const canRestore = ({ state, name }: Workspace) => state === WorkspaceState.DELETED && can("workspace.delete", name);
   const all = (data?.workspaces ?? [])
     .filter((one) => !isDeleted(one) || canRestore(one))
-    .toSorted((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)) || titleOf(a).localeCompare(titleOf(b)));
+    .toSorted(
+      (a, b) =>
+        Number(isDeleted(a)) - Number(isDeleted(b)) || workspaceDisplayName(a).localeCompare(workspaceDisplayName(b)),
+    );
   const matches = all.filter(({ name, title }) => `${name} ${title}`.toLowerCase().includes(search.toLowerCase()));
-  const current = titleOf(all.find(({ name }) => name === route.workspace) ?? { name: route.workspace, title: "" });
+  const current = workspaceDisplayName(
+    all.find(({ name }) => name === route.workspace) ?? { name: route.workspace, title: "" },
+  );
   const open = (workspace: string, page: Route) => {
     menu.current?.hidePopover();
     rememberWorkspace(workspace);
-    go({ ...page, workspace });
+    navigate({ ...page, workspace });
     close();
   };
 
@@ -67,7 +72,7 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
         <Icon name="down" size={14} />
       </button>
       <div ref={menu} id={id} popover="auto" className={style.menu} onToggle={() => setSearch("")}>
-        {all.length >= searchFrom && <SearchField label="Find a workspace" value={search} set={setSearch} />}
+        {all.length >= SEARCH_BOX_THRESHOLD && <SearchField label="Find a workspace" value={search} set={setSearch} />}
         {!data && error && <ErrorBox error={error} again={again} />}
         <ul aria-label="Workspaces">
           {matches.map((one) => (
@@ -75,18 +80,18 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
               <button
                 type="button"
                 aria-current={one.name === route.workspace || undefined}
-                onClick={() => open(one.name, equivalent(route))}
+                onClick={() => open(one.name, equivalentRoute(route))}
               >
                 <span>
-                  {titleOf(one)}{" "}
-                  <Quiet>{isDeleted(one) ? "Deleted" : one.sandbox ? "Sandbox" : one.title && one.name}</Quiet>
+                  {workspaceDisplayName(one)}{" "}
+                  <MutedText>{isDeleted(one) ? "Deleted" : one.sandbox ? "Sandbox" : one.title && one.name}</MutedText>
                 </span>
                 {one.name === route.workspace && <Icon name="check" size={14} />}
               </button>
             </li>
           ))}
         </ul>
-        {data && matches.length === 0 && <Quiet>No workspaces found.</Quiet>}
+        {data && matches.length === 0 && <MutedText>No workspaces found.</MutedText>}
         {can("cluster.access") && (
           <button
             type="button"

@@ -3,13 +3,13 @@ import { createContext, useContext } from "react";
 import type { Route, SettingsPart } from "./route";
 
 /** Whether the user has a permission. Returns true for `undefined`, which means that none is needed. */
-export type Can = (permission: string | undefined) => boolean;
+export type PermissionCheck = (permission: string | undefined) => boolean;
 
-export const CanContext = createContext<Can>(() => true);
+export const CanContext = createContext<PermissionCheck>(() => true);
 export const usePermissions = () => useContext(CanContext);
 export const useCan = (permission: string | undefined) => usePermissions()(permission);
 
-const pageNeeds: Partial<Record<Route["page"], string>> = {
+const pagePermissions: Partial<Record<Route["page"], string>> = {
   alerts: "reports.read",
   paths: "paths.read",
   definitions: "paths.read",
@@ -48,7 +48,7 @@ const pageNeeds: Partial<Record<Route["page"], string>> = {
 };
 
 /** The sections of Settings that other pages link to. Settings checks all of its sections itself. */
-const settingsNeeds: Partial<Record<SettingsPart, string>> = {
+const settingsPermissions: Partial<Record<SettingsPart, string>> = {
   messaging: "journeys.read",
   identity: "signals.read",
   endpoints: "endpoints.read",
@@ -57,5 +57,5 @@ const settingsNeeds: Partial<Record<SettingsPart, string>> = {
 };
 
 /** The permission that opening a page needs. */
-export const needsOf = (route: Route) =>
-  route.page === "settings" ? settingsNeeds[route.part] : pageNeeds[route.page];
+export const requiredPermission = (route: Route) =>
+  route.page === "settings" ? settingsPermissions[route.part] : pagePermissions[route.page];

@@ -3,13 +3,13 @@ import { conditionsOf } from "./conditions";
 
 const now = Date.UTC(2026, 11, 23, 10, 42);
 
-test("conditions go to the server as the address has them", () => {
+test("conditions from the URL are passed to the server unchanged", () => {
   const has = { has: "shop.paid" };
   expect(conditionsOf({ only: [JSON.stringify(has), "{no json"] }, now)).toEqual([has, "{no json"]);
   expect(conditionsOf({ since: "soon", until: "never" }, now)).toEqual([]);
 });
 
-test("a span of days begins with its first and ends with its last", () => {
+test("a date range includes its first and last day", () => {
   const [days] = conditionsOf({ since: "2026-11-01", until: "2026-11-30" }, now);
   const begun = { from: new Date(2026, 10, 1).toISOString(), to: new Date(2026, 11, 1).toISOString() };
   expect(days).toEqual({ begun });

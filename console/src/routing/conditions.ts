@@ -10,10 +10,10 @@ interface TimeRange {
 }
 
 /** A row or column of a report: its axis, and its key or else the remainder of the axis. */
-export type Place = readonly [axis: string, key: string | { not?: readonly string[]; before?: string }];
+export type AxisPosition = readonly [axis: string, key: string | { not?: readonly string[]; before?: string }];
 
 /** The number of a funnel step, under the key that says what happened there. */
-export type Depth = Partial<Record<"reached" | "stopped" | "in_progress" | "lost", number>>;
+export type FunnelDepth = Partial<Record<"reached" | "stopped" | "in_progress" | "lost", number>>;
 
 /** The conditions that the console generates. A handwritten URL may contain others. */
 export interface Condition {
@@ -24,8 +24,8 @@ export interface Condition {
   directly?: readonly [from: string, to: string];
   path?: readonly string[];
   flow?: { report: string; anchor?: string; link: readonly [step: number, from: string, to: string] };
-  funnel?: { steps: readonly Names[]; window_s?: number; strict?: boolean; at?: readonly Place[] } & Depth;
-  cell?: { at?: readonly Place[]; metric?: string; activities?: Names };
+  funnel?: { steps: readonly Names[]; window_s?: number; strict?: boolean; at?: readonly AxisPosition[] } & FunnelDepth;
+  cell?: { at?: readonly AxisPosition[]; metric?: string; activities?: Names };
   credited?: { channel?: string | null; model?: string };
   converted?: boolean;
   converted_at?: TimeRange;
@@ -49,20 +49,20 @@ export interface Operators {
   min?: number;
   max?: number;
   contains?: string;
-  not?: Wanted | readonly Wanted[];
+  not?: MatchValue | readonly MatchValue[];
 }
 
 /** `null` matches events without the property. */
-export type Wanted = string | number | boolean | null | Operators;
+export type MatchValue = string | number | boolean | null | Operators;
 
 /** Conditions by property, such as `event.currency`. A list matches any of its entries. */
-export type Where = Readonly<Record<string, Wanted | readonly Wanted[]>>;
+export type PropertyConditions = Readonly<Record<string, MatchValue | readonly MatchValue[]>>;
 
-export const isOperators = (wanted: Where[string] | undefined): wanted is Operators =>
+export const isOperators = (wanted: PropertyConditions[string] | undefined): wanted is Operators =>
   typeof wanted === "object" && wanted !== null && !Array.isArray(wanted);
 
 /** Whether a condition still needs a value. */
-export function isUnfinished(wanted: Where[string]): boolean {
+export function isUnfinished(wanted: PropertyConditions[string]): boolean {
   if (!isOperators(wanted)) return [wanted].flat().length === 0;
   return wanted.not === undefined
     ? !wanted.contains && (wanted.min ?? wanted.max) === undefined
@@ -70,12 +70,14 @@ export function isUnfinished(wanted: Where[string]): boolean {
 }
 
 /** An address's conditions on properties, unless it has none or invalid ones. */
-export function whereOf({ where = "" }: { where?: string }): Where | undefined {
-  const parsed: unknown = conditionOf(where);
-  return typeof parsed === "object" && parsed !== null && !Array.isArray(parsed) ? (parsed as Where) : undefined;
+export function parsePropertyConditions({ where = "" }: { where?: string }): PropertyConditions | undefined {
+  const parsed: unknown = parseCondition(where);
+  return typeof parsed === "object" && parsed !== null && !Array.isArray(parsed)
+    ? (parsed as PropertyConditions)
+    : undefined;
 }
 
-interface Asked {
+interface FilterParams {
   only?: readonly string[];
   since?: string;
   until?: string;
@@ -88,13 +90,13 @@ const dayOf = (text: string, later = 0) => parseDay(text, later)?.toISOString();
 /** The start of the current hour, which lets a request stay the same for a while. */
 export const thisHour = (now = Date.now()) => Math.floor(now / hour) * hour;
 
-function sinceOf(text: string, now: number): string | undefined {
+function parseSince(text: string, now: number): string | undefined {
   const days = /^(\d{1,4})d$/.exec(text)?.[1];
   return days === undefined ? dayOf(text) : new Date(thisHour(now) - Number(days) * 24 * hour).toISOString();
 }
 
 /** Parses a condition from a URL. Invalid JSON is returned unchanged, so that the server can report the error. */
-export function conditionOf(text: string): Condition | string {
+export function parseCondition(text: string): Condition | string {
   try {
     return JSON.parse(text) as Condition;
   } catch {
@@ -103,25 +105,28 @@ export function conditionOf(text: string): Condition | string {
 }
 
 /** Parses the conditions of a comparison group. `7d` selects the paths that started in the last 7 days. */
-export const groupOf = (texts: readonly string[] = [], now = Date.now()): (Condition | string)[] =>
+export const parseGroup = (texts: readonly string[] = [], now = Date.now()): (Condition | string)[] =>
   texts.map((text) => {
-    const from = /^\d{1,4}d$/.test(text) ? sinceOf(text, now) : undefined;
-    return from === undefined ? conditionOf(text) : { begun: { from } };
+    const from = /^\d{1,4}d$/.test(text) ? parseSince(text, now) : undefined;
+    return from === undefined ? parseCondition(text) : { begun: { from } };
   });
 
 /** The condition that matches everyone outside a group. */
-export function othersOf(group: readonly Condition[]): Condition {
+export function complementOf(group: readonly Condition[]): Condition {
   const [first = {}, ...more] = group;
   return more.length === 0 ? { not: first } : { any: group.map((not) => ({ not })) };
 }
 
 /** The time range of an address's `during`. */
-export function rangeOf(during: string, now = Date.now()): TimeRange {
+export function parseTimeRange(during: string, now = Date.now()): TimeRange {
   const [since = "", until = ""] = during.split("..");
-  return { from: sinceOf(since, now), to: dayOf(until, 1) };
+  return { from: parseSince(since, now), to: dayOf(until, 1) };
 }
 
-export function conditionsOf({ only = [], since = "", until = "" }: Asked, now = Date.now()): (Condition | string)[] {
-  const begun = { from: sinceOf(since, now), to: dayOf(until, 1) };
-  return [...only.map(conditionOf), ...(begun.from || begun.to ? [{ begun }] : [])];
+export function conditionsOf(
+  { only = [], since = "", until = "" }: FilterParams,
+  now = Date.now(),
+): (Condition | string)[] {
+  const begun = { from: parseSince(since, now), to: dayOf(until, 1) };
+  return [...only.map(parseCondition), ...(begun.from || begun.to ? [{ begun }] : [])];
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { type WorkspaceRoute, read, write } from "./route";
+import { type WorkspaceRoute, parseRoute, formatRoute } from "./route";
 
 const workspace = "default";
-const places: WorkspaceRoute[] = [
+const routes: WorkspaceRoute[] = [
   { page: "home", workspace },
   { page: "paths", workspace },
   { page: "paths", workspace, during: "2026-12-01..2026-12-24" },
@@ -89,24 +89,24 @@ const places: WorkspaceRoute[] = [
   },
 ];
 
-describe("an address reads back what it wrote", () => {
-  test.each(places.map((place) => [write(place), place] as const))("%s", (address, place) => {
+describe("a route survives a round trip through its URL", () => {
+  test.each(routes.map((place) => [formatRoute(place), place] as const))("%s", (address, place) => {
     const url = new URL(address, "http://127.0.0.1");
-    expect(read(url.pathname, url.hash)).toEqual(place);
+    expect(parseRoute(url.pathname, url.hash)).toEqual(place);
   });
 });
 
-test("no customer and no filter is in the part that browsers send", () => {
-  for (const place of places) {
-    const sent = write(place).split("#")[0] ?? "";
+test("customers and filters stay in the URL fragment, which browsers do not send", () => {
+  for (const place of routes) {
+    const sent = formatRoute(place).split("#")[0] ?? "";
     expect(sent).not.toMatch(/example\.com|amount/);
   }
 });
 
-test("addresses typed by hand are understood as far as they can be", () => {
-  expect(read("/", "")).toEqual({ page: "home", workspace });
-  expect(read("/w/x/", "")).toEqual({ page: "home", workspace: "x" });
-  expect(read("/w/default/journeys/loan/", "#version=-1&show=sideways")).toEqual({
+test("handwritten URLs are parsed leniently", () => {
+  expect(parseRoute("/", "")).toEqual({ page: "home", workspace });
+  expect(parseRoute("/w/x/", "")).toEqual({ page: "home", workspace: "x" });
+  expect(parseRoute("/w/default/journeys/loan/", "#version=-1&show=sideways")).toEqual({
     page: "journey",
     name: "loan",
     workspace,
@@ -115,10 +115,10 @@ test("addresses typed by hand are understood as far as they can be", () => {
       ["show", "sideways"],
     ],
   });
-  expect(read("/w/default/customers", "#email=ada@example.com")).toMatchObject({
+  expect(parseRoute("/w/default/customers", "#email=ada@example.com")).toMatchObject({
     customer: { name: "email", value: "ada@example.com" },
   });
-  expect(read("/w/default/customers", "#email=100%")).toMatchObject({ customer: { value: "100%" } });
-  expect(read("/elsewhere/x", "")).toMatchObject({ page: "nowhere" });
-  expect(read("/w/default/journeys/a/b/c", "")).toMatchObject({ page: "nowhere" });
+  expect(parseRoute("/w/default/customers", "#email=100%")).toMatchObject({ customer: { value: "100%" } });
+  expect(parseRoute("/elsewhere/x", "")).toMatchObject({ page: "nowhere" });
+  expect(parseRoute("/w/default/journeys/a/b/c", "")).toMatchObject({ page: "nowhere" });
 });

@@ -1,4 +1,4 @@
-// Converts between routes and URLs, with `write` and `read`. Unknown keys are kept in `rest`.
+// Converts between routes and URLs, with `formatRoute` and `parseRoute`. Unknown keys are kept in `rest`.
 import { type Filter, type Order, orders, readFilter, writeFilter } from "./filter";
 import { type Pair, readPairs, writePairs } from "./pairs";
 
@@ -7,10 +7,10 @@ export interface Identifier {
   value: string;
 }
 
-export const shows = ["customers", "time", "flow"] as const;
-export type Show = (typeof shows)[number];
-export const kinds = ["all", "moves", "signals", "actions", "by-hand"] as const;
-export type Kind = (typeof kinds)[number];
+export const journeyMetrics = ["customers", "time", "flow"] as const;
+export type JourneyMetric = (typeof journeyMetrics)[number];
+export const timelineFilters = ["all", "moves", "signals", "actions", "by-hand"] as const;
+export type TimelineFilter = (typeof timelineFilters)[number];
 /** The calendar week, or a number of days up to today. */
 export const homePeriods = ["week", "7d", "30d", "90d"] as const;
 export type HomePeriod = (typeof homePeriods)[number];
@@ -54,13 +54,13 @@ export const pathViews = [
 export type PathView = (typeof pathViews)[number];
 export const pathMeasures = ["times", "customers", "median", "p95", "sum"] as const;
 export type PathMeasure = (typeof pathMeasures)[number];
-export const pathFigures = ["customers", "times", "ends", "goal", "wait", "duration", "sum", "mean"] as const;
-export type PathFigure = (typeof pathFigures)[number];
+export const pathMetrics = ["customers", "times", "ends", "goal", "wait", "duration", "sum", "mean"] as const;
+export type PathMetric = (typeof pathMetrics)[number];
 export const funnelModes = ["window", "loose", "strict"] as const;
 export type FunnelMode = (typeof funnelModes)[number];
 
 /** Path Finder. Activities are types of signals. */
-export interface PathsPlace {
+export interface PathsRoute {
   page: "paths";
   /** The path definition to use. Without one, paths are built from all recorded signals. */
   of?: string;
@@ -120,7 +120,7 @@ export interface PathsPlace {
   /** The axes of the table in Explore. `columns` may be `none`. */
   rows?: string;
   columns?: string;
-  figure?: PathFigure;
+  figure?: PathMetric;
   /** The property or variable that a sum or mean measures. */
   variable?: string;
   /** The activities that Explore counts, and the conditions on their events, as JSON. */
@@ -132,13 +132,13 @@ export interface PathsPlace {
 }
 
 /** The paths of a data source as a list in Records. */
-export type RecordsPlace = Omit<PathsPlace, "page"> & { page: "records" };
+export type RecordsRoute = Omit<PathsRoute, "page"> & { page: "records" };
 
 export type Route =
   | { page: "home"; period?: HomePeriod }
   | { page: "alerts"; settings?: boolean }
-  | PathsPlace
-  | RecordsPlace
+  | PathsRoute
+  | RecordsRoute
   | { page: "definitions" }
   // `title` is the title of a definition that is being created.
   | { page: "definition"; name: string; title?: string }
@@ -148,7 +148,7 @@ export type Route =
   // Saved reports, limited to the paths that started between `since` and `until`.
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
-  | { page: "journey"; name: string; version?: number; show?: Show; as?: "drawing" | "table"; at?: string }
+  | { page: "journey"; name: string; version?: number; show?: JourneyMetric; as?: "drawing" | "table"; at?: string }
   // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
   // `template`: an email template that the builder offers to add.
   | { page: "builder"; name?: string; draft?: string; at?: string; try?: number; template?: string }
@@ -159,7 +159,7 @@ export type Route =
   | { page: "inbox"; at?: string; to?: string }
   | { page: "suppressions"; search?: string; reason?: string }
   | { page: "executions"; filter: Filter; order?: Order; newest?: boolean }
-  | { page: "execution"; id: string; kinds?: Kind }
+  | { page: "execution"; id: string; kinds?: TimelineFilter }
   | { page: "batches"; number?: number }
   | { page: "audiences" }
   // `customer`: whose membership is explained, as an email address or `name=value`
@@ -184,7 +184,7 @@ export type Route =
   | { page: "customer-import" }
   | { page: "enrol"; journey?: string }
   | { page: "log-import" }
-  | { page: "customer"; customer: Identifier; kinds?: Kind; source?: string; journey?: string }
+  | { page: "customer"; customer: Identifier; kinds?: TimelineFilter; source?: string; journey?: string }
   // `mine` shows only the current user's tasks.
   | { page: "tasks"; queue?: string; mine?: boolean }
   | { page: "catalogue"; type?: string }
@@ -231,7 +231,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "records":
     case "paths": {
       // Parsing an empty fragment yields every supported key, in a fixed order.
-      const [, ...keys] = Object.keys(readPaths(new Taker([]))) as (keyof PathsPlace)[];
+      const [, ...keys] = Object.keys(readPaths(new ParamReader([]))) as (keyof PathsRoute)[];
       return [`/${place.page}`, pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
     }
     case "analytics":
@@ -318,7 +318,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
   }
 }
 
-export function write(place: WorkspaceRoute): string {
+export function formatRoute(place: WorkspaceRoute): string {
   const [path, pairs] = pathAndPairs(place);
   const behind = writePairs([...pairs, ...(place.rest ?? [])]);
   const prefix = place.page === "cluster" ? "" : `/w/${encodeURIComponent(place.workspace)}`;
@@ -326,7 +326,7 @@ export function write(place: WorkspaceRoute): string {
 }
 
 /** Consumes URL pairs by key. Unconsumed pairs remain in `left`. */
-class Taker {
+class ParamReader {
   readonly left: Pair[];
 
   constructor(pairs: readonly Pair[]) {
@@ -355,7 +355,7 @@ class Taker {
   }
 }
 
-function decoded(segment: string): string {
+function decodeSegment(segment: string): string {
   try {
     return decodeURIComponent(segment);
   } catch {
@@ -363,7 +363,7 @@ function decoded(segment: string): string {
   }
 }
 
-const readPaths = (taker: Taker): PathsPlace => ({
+const readPaths = (taker: ParamReader): PathsRoute => ({
   page: "paths",
   of: taker.text("of"),
   stages: taker.text("stages"),
@@ -399,7 +399,7 @@ const readPaths = (taker: Taker): PathsPlace => ({
   with: taker.all("with"),
   rows: taker.text("rows"),
   columns: taker.text("columns"),
-  figure: taker.one("figure", pathFigures),
+  figure: taker.one("figure", pathMetrics),
   variable: taker.text("variable"),
   count: taker.all("count"),
   where: taker.text("where"),
@@ -407,7 +407,7 @@ const readPaths = (taker: Taker): PathsPlace => ({
   label: taker.text("label"),
 });
 
-function known(path: string[], taker: Taker): Route | undefined {
+function matchRoute(path: string[], taker: ParamReader): Route | undefined {
   const [first, second, ...more] = path;
   if (first === "journeys" && second !== undefined && more.length === 1 && more[0] === "edit") {
     return {
@@ -474,7 +474,7 @@ function known(path: string[], taker: Taker): Route | undefined {
       page: "journey",
       name: second,
       version: taker.whole("version"),
-      show: taker.one("show", shows),
+      show: taker.one("show", journeyMetrics),
       as: taker.one("as", ["drawing", "table"]),
       at: taker.text("at"),
     };
@@ -490,7 +490,7 @@ function known(path: string[], taker: Taker): Route | undefined {
     };
   }
   if (first === "executions" && second !== undefined) {
-    return { page: "execution", id: second, kinds: taker.one("kinds", kinds) };
+    return { page: "execution", id: second, kinds: taker.one("kinds", timelineFilters) };
   }
   if (first === "batches" && /^\d{0,9}$/.test(second ?? "")) {
     return { page: "batches", number: second === undefined ? undefined : Number(second) };
@@ -503,7 +503,7 @@ function known(path: string[], taker: Taker): Route | undefined {
     return {
       page: "customer",
       customer: { name: who[0], value: who[1] },
-      kinds: taker.one("kinds", kinds),
+      kinds: taker.one("kinds", timelineFilters),
       source: taker.text("source"),
       journey: taker.text("journey"),
     };
@@ -535,26 +535,26 @@ function known(path: string[], taker: Taker): Route | undefined {
 }
 
 /** Drops undefined values, so that routes can be compared. */
-function bare<T extends object>(value: T): T {
+function withoutUndefined<T extends object>(value: T): T {
   return Object.fromEntries(Object.entries(value).filter(([, v]) => v !== undefined)) as T;
 }
 
-export function read(path: string, hash: string): WorkspaceRoute {
+export function parseRoute(path: string, hash: string): WorkspaceRoute {
   const segments = path
     .split("/")
     .filter((segment) => segment !== "")
-    .map(decoded);
-  const taker = new Taker(readPairs(hash));
+    .map(decodeSegment);
+  const taker = new ParamReader(readPairs(hash));
   const kept = () => (taker.left.length > 0 ? { rest: taker.left } : {});
   if (segments.length === 0) return { page: "home", workspace: defaultWorkspace, ...kept() };
   if (segments[0] === "cluster" && segments.length === 1) {
     const place = { page: "cluster", node: taker.text("node"), shard: taker.whole("shard") } as const;
-    return bare({ ...place, workspace: defaultWorkspace, ...kept() });
+    return withoutUndefined({ ...place, workspace: defaultWorkspace, ...kept() });
   }
   const workspace = segments[1];
   if (segments[0] !== "w" || workspace === undefined) {
     return { page: "nowhere", path, workspace: defaultWorkspace, ...kept() };
   }
-  const place = known(segments.slice(2), taker) ?? { page: "nowhere", path: `/${segments.slice(2).join("/")}` };
-  return bare({ ...place, workspace, ...kept() });
+  const place = matchRoute(segments.slice(2), taker) ?? { page: "nowhere", path: `/${segments.slice(2).join("/")}` };
+  return withoutUndefined({ ...place, workspace, ...kept() });
 }

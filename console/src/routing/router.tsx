@@ -1,18 +1,18 @@
 // The current route, and link components. They ensure that a link leads to a console page or an http(s) URL.
 import { type AnchorHTMLAttributes, type MouseEvent, type ReactNode, useMemo, useSyncExternalStore } from "react";
-import { needsOf, useCan } from "./access";
-import { defaultWorkspace, type Route, type WorkspaceRoute, read, write } from "./route";
+import { requiredPermission, useCan } from "./access";
+import { defaultWorkspace, type Route, type WorkspaceRoute, parseRoute, formatRoute } from "./route";
 
-const changed = "sojourn:address";
+const ADDRESS_CHANGED_EVENT = "sojourn:address";
 
 function subscribe(listener: () => void) {
   window.addEventListener("popstate", listener);
   window.addEventListener("hashchange", listener);
-  window.addEventListener(changed, listener);
+  window.addEventListener(ADDRESS_CHANGED_EVENT, listener);
   return () => {
     window.removeEventListener("popstate", listener);
     window.removeEventListener("hashchange", listener);
-    window.removeEventListener(changed, listener);
+    window.removeEventListener(ADDRESS_CHANGED_EVENT, listener);
   };
 }
 
@@ -24,30 +24,30 @@ export function assumeWorkspace(name: string) {
   lastWorkspace = name;
 }
 
-function placeOf(path: string, hash: string): WorkspaceRoute {
-  const place = read(path, hash);
+function resolveRoute(path: string, hash: string): WorkspaceRoute {
+  const place = parseRoute(path, hash);
   if (place.page === "cluster") return { ...place, workspace: lastWorkspace };
   lastWorkspace = place.workspace;
   return place;
 }
 
-const address = () => `${location.pathname}${location.hash}`;
+const currentAddress = () => `${location.pathname}${location.hash}`;
 
 export function useRoute(): WorkspaceRoute {
-  const here = useSyncExternalStore(subscribe, address, () => "/");
+  const here = useSyncExternalStore(subscribe, currentAddress, () => "/");
   return useMemo(() => {
     const cut = here.indexOf("#");
-    return cut < 0 ? placeOf(here, "") : placeOf(here.slice(0, cut), here.slice(cut));
+    return cut < 0 ? resolveRoute(here, "") : resolveRoute(here.slice(0, cut), here.slice(cut));
   }, [here]);
 }
 
 /** Navigates to a route. `replace` adds no history entry, which suits changes within a page. */
-export function go(place: Route & { workspace?: string; rest?: WorkspaceRoute["rest"] }, replace = false) {
-  const target = write({ workspace: lastWorkspace, ...place });
-  if (target === address()) return;
+export function navigate(place: Route & { workspace?: string; rest?: WorkspaceRoute["rest"] }, replace = false) {
+  const target = formatRoute({ workspace: lastWorkspace, ...place });
+  if (target === currentAddress()) return;
   if (replace) history.replaceState(null, "", target);
   else history.pushState(null, "", target);
-  window.dispatchEvent(new Event(changed));
+  window.dispatchEvent(new Event(ADDRESS_CHANGED_EVENT));
 }
 
 type LinkProps = Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "href"> & { to: Route; children: ReactNode };
@@ -55,17 +55,17 @@ type LinkProps = Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "href"> & { to: R
 /** If the user may not open the page, a link in running text becomes plain text, and a styled one is left out. */
 export function Link({ to, onClick, children, ...others }: LinkProps) {
   const { workspace } = useRoute();
-  const allowed = useCan(needsOf(to));
+  const allowed = useCan(requiredPermission(to));
   if (!allowed) return others.className && others.className !== "plain-link" ? null : <span>{children}</span>;
   const follow = (event: MouseEvent<HTMLAnchorElement>) => {
     onClick?.(event);
     const plain = event.button === 0 && !event.metaKey && !event.ctrlKey && !event.shiftKey && !event.altKey;
     if (event.defaultPrevented || !plain) return;
     event.preventDefault();
-    go({ workspace, ...to });
+    navigate({ workspace, ...to });
   };
   return (
-    <a {...others} href={write({ workspace, ...to })} onClick={follow}>
+    <a {...others} href={formatRoute({ workspace, ...to })} onClick={follow}>
       {children}
     </a>
   );

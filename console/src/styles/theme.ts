@@ -2,7 +2,7 @@
 export type Theme = "system" | "light" | "dark";
 export type Density = "normal" | "dense";
 
-function stored(key: string): string | null {
+function readSetting(key: string): string | null {
   try {
     return localStorage.getItem(key);
   } catch {
@@ -10,7 +10,7 @@ function stored(key: string): string | null {
   }
 }
 
-function store(key: string, value: string) {
+function storeSetting(key: string, value: string) {
   try {
     localStorage.setItem(key, value);
   } catch {
@@ -19,28 +19,28 @@ function store(key: string, value: string) {
 }
 
 export function theme(): Theme {
-  const value = document.documentElement.dataset.theme ?? stored("theme");
+  const value = document.documentElement.dataset.theme ?? readSetting("theme");
   return value === "light" || value === "dark" ? value : "system";
 }
 
 export function setTheme(theme: Theme) {
-  store("theme", theme);
+  storeSetting("theme", theme);
   if (theme === "system") delete document.documentElement.dataset.theme;
   else document.documentElement.dataset.theme = theme;
 }
 
 export function density(): Density {
-  return (document.documentElement.dataset.density ?? stored("density")) === "dense" ? "dense" : "normal";
+  return (document.documentElement.dataset.density ?? readSetting("density")) === "dense" ? "dense" : "normal";
 }
 
 export function setDensity(density: Density) {
-  store("density", density);
+  storeSetting("density", density);
   if (density === "normal") delete document.documentElement.dataset.density;
   else document.documentElement.dataset.density = density;
 }
 
 /** Called once, before anything is shown. */
-export function applyLook() {
+export function applyAppearance() {
   setTheme(theme());
   setDensity(density());
 }

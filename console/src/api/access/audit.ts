@@ -2,7 +2,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { call, stream } from "../core/client";
 import { Audit, type AuditFilterSchema, type AuditRow } from "../generated/sojourn/v1/audit_pb";
-import { collect } from "../core/pages";
+import { collectPages } from "../core/pages";
 
 export type { AuditRow };
 
@@ -15,7 +15,7 @@ const pageSize = 50;
 
 /** A full page, unless it is the last. The server may return short ones. */
 export async function readAuditPage(query: AuditQuery, from: string, signal: AbortSignal) {
-  const { items, next } = await collect(
+  const { items, next } = await collectPages(
     pageSize,
     async (pageToken, limit) => {
       const page = await call(Audit.method.list, { ...query, pageToken, limit }, signal);

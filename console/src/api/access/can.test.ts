@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { reads } from "./can";
+import { readsByPermission } from "./can";
 
 test("each read needs the permission that the server's table gives it", () => {
   const node = new URL("../../../../node/", import.meta.url);
@@ -11,7 +11,7 @@ test("each read needs the permission that the server's table gives it", () => {
     .filter((file) => existsSync(file))
     .map((file) => readFileSync(file, "utf8"))
     .join("");
-  for (const [permission, names] of Object.entries(reads)) {
+  for (const [permission, names] of Object.entries(readsByPermission)) {
     for (const name of names.split(" ")) {
       const [service = "", method = ""] = name.split(".");
       const blocks = table.matchAll(new RegExp(`=> ${service.toLowerCase()} \\{([^}]*)\\}`, "g"));

@@ -5,7 +5,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 export { useCan } from "../../routing/access";
 
 /** `can.test.ts` compares this with the server's table. */
-export const reads: Record<string, string> = {
+export const readsByPermission: Record<string, string> = {
   "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
   "signals.define": "Hooks.Get",
   "executions.read":
@@ -20,8 +20,10 @@ export const reads: Record<string, string> = {
   "cluster.read": "Cluster.GetStatus Sending.GetCluster",
 };
 
-const needs = new Map(
-  Object.entries(reads).flatMap(([permission, names]) => names.split(" ").map((name) => [name, permission] as const)),
+const permissionByMethod = new Map(
+  Object.entries(readsByPermission).flatMap(([permission, names]) =>
+    names.split(" ").map((name) => [name, permission] as const),
+  ),
 );
 
 let can: (permission: string, workspace?: string) => boolean = () => true;
@@ -32,7 +34,7 @@ export function setPermissions(next: typeof can) {
 
 /** The permission that the user lacks for a request, if that is known without asking. */
 export function missingPermission(method: DescMethod, request: object): string | undefined {
-  const permission = needs.get(`${method.parent.name}.${method.name}`);
+  const permission = permissionByMethod.get(`${method.parent.name}.${method.name}`);
   if (permission === undefined) return undefined;
   const named = "workspace" in request && typeof request.workspace === "string" ? request.workspace : undefined;
   // The workspace is nested in some requests, and those are left to the server.

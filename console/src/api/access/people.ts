@@ -3,7 +3,7 @@ import { titleOf } from "../../format/states";
 
 export * from "../generated/sojourn/v1/people_pb";
 
-const titles = new Map([
+const profileTitles = new Map([
   ["super_admin", "Super Admin"],
   ["admin", "Admin"],
   ["standard", "Standard"],
@@ -15,10 +15,10 @@ const otherBuiltIn = ["sender", "application", "worker", "viewer", "operator"];
 
 /** A custom profile keeps the name that it was given. */
 export const profileTitle = (profile: string) =>
-  titles.get(profile) ?? (otherBuiltIn.includes(profile) ? titleOf(profile) : profile);
+  profileTitles.get(profile) ?? (otherBuiltIn.includes(profile) ? titleOf(profile) : profile);
 
 /** Whether a built-in profile is meant for people rather than programs. */
-export const isForPeople = (profile: string) => titles.has(profile);
+export const isForPeople = (profile: string) => profileTitles.has(profile);
 
 export const workspaceTitle = (workspace: string) => (workspace === "*" ? "all workspaces" : workspace);
 

@@ -7,7 +7,7 @@ import { setPermissions } from "./can";
 import { call } from "../core/client";
 import { Access, CallerKind } from "../generated/sojourn/v1/access_pb";
 import type { Person } from "../generated/sojourn/v1/people_pb";
-import { queries } from "../core/read";
+import { queryClient } from "../core/read";
 
 export interface Session {
   /** Whether the cluster requires a login. */
@@ -26,25 +26,25 @@ export interface Session {
   can: (permission: string, workspace?: string) => boolean;
 }
 
-export const unrestricted: Session = { guarded: false, workspaces: [], everywhere: true, can: () => true };
+export const unrestrictedSession: Session = { guarded: false, workspaces: [], everywhere: true, can: () => true };
 
-export const SessionContext = createContext(unrestricted);
+export const SessionContext = createContext(unrestrictedSession);
 export const useSession = () => useContext(SessionContext);
 
-let level = 0;
+let currentFeatureLevel = 0;
 /** The cluster's feature level when the session was loaded. */
-export const clusterLevel = () => level;
+export const clusterLevel = () => currentFeatureLevel;
 
 export const sessionKey = ["session"];
-export const refreshSession = () => queries.invalidateQueries({ queryKey: sessionKey });
+export const refreshSession = () => queryClient.invalidateQueries({ queryKey: sessionKey });
 
 /** A cluster without logins never needs this service, so it is loaded on demand. */
-const people = async () => (await import("../generated/sojourn/v1/people_pb")).People.method;
+const loadPeopleService = async () => (await import("../generated/sojourn/v1/people_pb")).People.method;
 
 /** Also applies the user's name and formats, so that they are in place before any page renders. */
 export async function loadSession(signal: AbortSignal): Promise<Session> {
   try {
-    const session = await identify(signal);
+    const session = await fetchSession(signal);
     setPermissions(session.can);
     return session;
   } catch (error) {
@@ -53,15 +53,16 @@ export async function loadSession(signal: AbortSignal): Promise<Session> {
   }
 }
 
-async function identify(signal: AbortSignal): Promise<Session> {
+async function fetchSession(signal: AbortSignal): Promise<Session> {
   const response = await call(Access.method.whoAmI, {}, signal);
   const { guarded, kind, principal: id, name, workspaces, featureLevel, exposureWarning } = response;
-  level = featureLevel;
-  const person = kind === CallerKind.PERSON ? await call((await people()).getSelf, {}, signal) : undefined;
+  currentFeatureLevel = featureLevel;
+  const person = kind === CallerKind.PERSON ? await call((await loadPeopleService()).getSelf, {}, signal) : undefined;
   const principal = id === 0n ? undefined : { id, name };
   setLoginName(principal?.name);
   applyFormats(person?.settings ?? browserFormats());
-  if (!guarded && !principal) return exposureWarning ? { ...unrestricted, exposureWarning } : unrestricted;
+  if (!guarded && !principal)
+    return exposureWarning ? { ...unrestrictedSession, exposureWarning } : unrestrictedSession;
   const granted = new Map(workspaces.map(({ workspace, permissions }) => [workspace, permissions]));
   return {
     guarded,
@@ -77,7 +78,7 @@ async function identify(signal: AbortSignal): Promise<Session> {
 /** Ends the session. Loading the page afresh leaves none of its data in memory. */
 export async function logOut() {
   try {
-    await call((await people()).logout, {});
+    await call((await loadPeopleService()).logout, {});
   } catch (error) {
     // A node that cannot end the session still deletes the cookie.
     if ((await loadSession(AbortSignal.timeout(5_000))).principal) throw error;

@@ -1,8 +1,8 @@
 // Dashboards and their computed cards. docs/measure/analytics.md describes the keys.
-import type { Where } from "../../routing/conditions";
+import type { PropertyConditions } from "../../routing/conditions";
 import { call } from "../core/client";
 import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";
-import { type AskOptions, keyOf, queries, useAnswer, useRead } from "../core/read";
+import { type ApiQueryOptions, queryKeyOf, queryClient, useApiQuery, useRead } from "../core/read";
 
 export * from "../generated/sojourn/v1/dashboards_pb";
 
@@ -11,14 +11,14 @@ export type CardType =
 export type Metric =
   "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
 
-export type Compare = "none" | "previous" | "year";
+export type ComparisonPeriod = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
 
-export type { Operators, Wanted, Where } from "../../routing/conditions";
+export type { Operators, MatchValue, PropertyConditions } from "../../routing/conditions";
 
 type Activities = string | readonly string[];
 /** An event of a funnel or cohort. */
-export type Step = Activities | { is?: Activities; where?: Where };
+export type Step = Activities | { is?: Activities; where?: PropertyConditions };
 
 /** A menu above a dashboard's cards. */
 export interface Filter {
@@ -37,7 +37,7 @@ export interface Term {
   metric?: Metric;
   variable?: string;
   activities?: readonly string[];
-  where?: Where;
+  where?: PropertyConditions;
 }
 
 export interface Card extends Term {
@@ -56,7 +56,7 @@ export interface Card extends Term {
   variables?: Readonly<Record<string, string>>;
   period?: string;
   period_of?: "starts" | "events";
-  compare?: Compare;
+  compare?: ComparisonPeriod;
   formula?: string;
   terms?: Readonly<Record<string, Term>>;
   unit?: Unit;
@@ -80,40 +80,40 @@ export interface Definition {
   position?: number;
   period?: string;
   time_zone?: string;
-  compare?: Compare;
+  compare?: ComparisonPeriod;
   filters?: readonly Filter[];
-  exclude?: readonly Where[];
+  exclude?: readonly PropertyConditions[];
   cards: readonly Card[];
 }
 
 /** The most cards that a dashboard can have. */
-export const mostCards = 50;
+export const MAX_CARDS = 50;
 /** The most terms that a formula can have. */
-export const mostTerms = 8;
+export const MAX_FORMULA_TERMS = 8;
 /** The most filters that a dashboard can have. */
-export const mostFilters = 8;
+export const MAX_FILTERS = 8;
 
 export const definitionOf = ({ definition }: Dashboard): Definition =>
   (JSON.parse(definition) as Definition | null) ?? { cards: [] };
 
 export const useDashboards = (workspace: string) => useRead(Dashboards.method.list, { workspace }, { every: 15_000 });
 
-interface Run {
+interface CardsRequest {
   workspace: string;
   cards: readonly Card[];
   period?: string;
   timeZone?: string;
-  compare?: Compare;
+  compare?: ComparisonPeriod;
   filters?: readonly Filter[];
   selections?: Selection[];
-  exclude?: readonly Where[];
+  exclude?: readonly PropertyConditions[];
   audience?: string;
 }
 
 /** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
 export function useCards(
-  { workspace, cards, period, timeZone, compare, filters, selections, exclude, audience }: Run,
-  options: AskOptions = {},
+  { workspace, cards, period, timeZone, compare, filters, selections, exclude, audience }: CardsRequest,
+  options: ApiQueryOptions = {},
 ) {
   const text = JSON.stringify({ dashboard: "cards", compare, filters, exclude, cards });
   const request = { workspace, text, period, timeZone, filters: selections, audience };
@@ -121,9 +121,9 @@ export function useCards(
     cards,
     result: await call(Dashboards.method.run, request, signal, 30_000),
   });
-  return useAnswer(keyOf(Dashboards.method.run, request), run, { every: 30_000, ...options });
+  return useApiQuery(queryKeyOf(Dashboards.method.run, request), run, { every: 30_000, ...options });
 }
 
 /** Reloads the list after a change. Cards are recomputed only if they have changed. */
 export const refreshDashboards = () =>
-  queries.invalidateQueries({ queryKey: [Dashboards.typeName, Dashboards.method.list.name] });
+  queryClient.invalidateQueries({ queryKey: [Dashboards.typeName, Dashboards.method.list.name] });

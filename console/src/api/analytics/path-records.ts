@@ -1,6 +1,6 @@
 // Every row of a list of paths, for saving it as a file.
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
@@ -9,19 +9,19 @@ import { reportRequest, type PathSource } from "./paths";
 
 /** Paths per request, which keeps a report well below the server's size limit. */
 const partSize = 10_000;
-const timeout = 60_000;
+const TIMEOUT_MS = 60_000;
 /** A limit that no list reaches. */
 export const unlimited = 1_000_000_000;
 
-/** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `Failed`. */
+/** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `OperationError`. */
 export async function completeReport<K extends keyof Reports>(whose: PathSource, name: K, config: object) {
   try {
-    const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, timeout);
+    const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, TIMEOUT_MS);
     if (answer.missingShards.length > 0)
       throw new ConnectError("some shards are unavailable, so the file would be incomplete", Code.Unavailable);
     return JSON.parse(answer.report) as Reports[K];
   } catch (error) {
-    throw new Failed(toApiError(error));
+    throw new OperationError(toApiError(error));
   }
 }
 

@@ -1,26 +1,26 @@
 // Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/reference/path-reports.md explains them.
-import { conditionOf, conditionsOf, rangeOf, thisHour } from "../../routing/conditions";
-import { isUnfinished, whereOf } from "../../routing/conditions";
+import { parseCondition, conditionsOf, parseTimeRange, thisHour } from "../../routing/conditions";
+import { isUnfinished, parsePropertyConditions } from "../../routing/conditions";
 import { call } from "../core/client";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
 import type { Reports } from "../path-reports";
-import { type AskOptions, type Read, keyOf, useAnswer, useRead } from "../core/read";
+import { type ApiQueryOptions, type ReadState, queryKeyOf, useApiQuery, useRead } from "../core/read";
 
-export interface Answered<K extends keyof Reports> {
+export interface ReportsResult<K extends keyof Reports> {
   reports: Pick<Reports, K>;
   missingShards: number;
   dropped: bigint;
 }
 
-const every = 30_000;
+const REFRESH_INTERVAL_MS = 30_000;
 
 /**
  * The timeout of a report, in milliseconds. The server spends most of it waiting for any shard without an owner, so it
  * starts short and is raised only after a report has timed out.
  */
-let patience = 10_000;
+let REPORT_TIMEOUT_MS = 10_000;
 
-interface Request {
+interface ReportRequest {
   workspace: string;
   report: string;
   config: string;
@@ -33,13 +33,13 @@ interface Request {
   audience: string;
 }
 
-async function ask(request: Request, signal: AbortSignal) {
+async function fetchReports(request: ReportRequest, signal: AbortSignal) {
   const begun = Date.now();
   try {
-    return await call(Paths.method.report, request, signal, patience);
+    return await call(Paths.method.report, request, signal, REPORT_TIMEOUT_MS);
   } catch (error) {
     // The report timed out, so give later requests more time.
-    if (!signal.aborted && Date.now() - begun >= patience) patience = 60_000;
+    if (!signal.aborted && Date.now() - begun >= REPORT_TIMEOUT_MS) REPORT_TIMEOUT_MS = 60_000;
     throw error;
   }
 }
@@ -76,20 +76,20 @@ export interface PathSource {
 }
 
 /** The keys of `PathSource.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
-function baseOf({ config = "{}" }: PathSource): { filter?: unknown; hide?: unknown; where?: unknown } {
-  const base: unknown = conditionOf(config);
+function baseConfigOf({ config = "{}" }: PathSource): { filter?: unknown; hide?: unknown; where?: unknown } {
+  const base: unknown = parseCondition(config);
   return typeof base === "object" && base !== null ? base : { filter: config };
 }
 
 function configOf(whose: PathSource, config: object): string {
-  const base = baseOf(whose);
+  const base = baseConfigOf(whose);
   const filter = [base.filter ?? [], conditionsOf(whose)].flat();
   const { hide = [], details, during } = whose;
-  const where = Object.entries(whereOf(whose) ?? {}).filter(([, wanted]) => !isUnfinished(wanted));
+  const where = Object.entries(parsePropertyConditions(whose) ?? {}).filter(([, wanted]) => !isUnfinished(wanted));
   return JSON.stringify({
     // Rounded to the hour, so that a count and the list that it links to agree on which paths are still in progress.
     as_of: new Date(thisHour()).toISOString(),
-    ...(during && { during: rangeOf(during) }),
+    ...(during && { during: parseTimeRange(during) }),
     ...base,
     ...config,
     ...(details && { details }),
@@ -99,7 +99,7 @@ function configOf(whose: PathSource, config: object): string {
   });
 }
 
-export function reportRequest(whose: PathSource, names: readonly string[], config: object): Request {
+export function reportRequest(whose: PathSource, names: readonly string[], config: object): ReportRequest {
   const { workspace, of = "", stages = "", version = 0, model = "", audience = "" } = whose;
   return {
     workspace,
@@ -120,17 +120,17 @@ export function usePathReports<K extends keyof Reports>(
   whose: PathSource,
   names: readonly K[],
   config: object = {},
-  options: AskOptions = {},
-): Read<Answered<K>> {
+  options: ApiQueryOptions = {},
+): ReadState<ReportsResult<K>> {
   const request = reportRequest(whose, names, config);
   const read = async (signal: AbortSignal) => {
-    const { report, missingShards, dropped } = await ask(request, signal);
+    const { report, missingShards, dropped } = await fetchReports(request, signal);
     const json = JSON.parse(report) as Reports;
     // The server returns a single report directly, and several as an object keyed by name.
     const reports = (names.length === 1 ? { [names[0] ?? ""]: json } : json) as Pick<Reports, K>;
     return { reports, missingShards: missingShards.length, dropped };
   };
-  return useAnswer(keyOf(Paths.method.report, request), read, { every, ...options });
+  return useApiQuery(queryKeyOf(Paths.method.report, request), read, { every: REFRESH_INTERVAL_MS, ...options });
 }
 
 /** Drafts a journey from these paths, or else from the most frequent ones, and predicts its results. */
@@ -141,9 +141,9 @@ export function usePathDraft(whose: PathSource, paths: readonly (readonly string
     paths: paths.map((activities) => ({ activities: [...activities] })),
   };
   const read = (signal: AbortSignal) => call(Paths.method.draft, request, signal, 60_000);
-  return useAnswer(keyOf(Paths.method.draft, request), read, { every: false });
+  return useApiQuery(queryKeyOf(Paths.method.draft, request), read, { every: false });
 }
 
 /** The path definitions that are published, by name. */
 export const usePathDefinitions = (workspace: string) =>
-  useRead(Paths.method.listDefinitions, { workspace }, { every });
+  useRead(Paths.method.listDefinitions, { workspace }, { every: REFRESH_INTERVAL_MS });

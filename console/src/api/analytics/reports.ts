@@ -3,12 +3,12 @@ import { useQueries } from "@tanstack/react-query";
 import { call } from "../core/client";
 import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { rate } from "../../format/numbers";
+import { formatRate } from "../../format/numbers";
 import { statusWord } from "../executions/list";
-import { keyOf } from "../core/read";
+import { queryKeyOf } from "../core/read";
 
 /** The most journeys whose reports are requested at once. */
-export const mostReports = 50;
+export const MAX_REPORTS = 50;
 
 export interface Reports {
   get: (name: string) => ReportResponse | undefined;
@@ -20,10 +20,10 @@ export interface Reports {
 
 /** The reports of several journeys, by name. Each report reads every shard, so they are polled infrequently. */
 export function useReports(workspace: string, names: readonly string[]): Reports {
-  const asked = names.slice(0, mostReports);
+  const asked = names.slice(0, MAX_REPORTS);
   const answers = useQueries({
     queries: asked.map((journey) => ({
-      queryKey: keyOf(Journeys.method.report, { workspace, journey }),
+      queryKey: queryKeyOf(Journeys.method.report, { workspace, journey }),
       queryFn: ({ signal }: { signal: AbortSignal }) => call(Journeys.method.report, { workspace, journey }, signal),
       refetchInterval: 10_000,
     })),
@@ -39,13 +39,13 @@ export function useReports(workspace: string, names: readonly string[]): Reports
   };
 }
 
-export interface Ends {
+export interface EndCounts {
   ended: bigint;
   converted: bigint;
 }
 
 /** How many executions ended, and how many of them converted. */
-export function endsOf(report: ReportResponse): Ends {
+export function countEnds(report: ReportResponse): EndCounts {
   let [ended, converted] = [0n, 0n];
   for (const { outcome, count } of report.outcomes) {
     ended += count;
@@ -54,7 +54,10 @@ export function endsOf(report: ReportResponse): Ends {
   return { ended, converted };
 }
 
-/** The last steps, as Path Finder names them, of the executions that `convertedOf` counts. Exit rules convert too. */
+/**
+ * The last steps, as Path Finder names them, of the executions that `formatConversionRate` counts. Exit rules convert
+ * too.
+ */
 export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
   ...new Set(
     outcomes
@@ -64,14 +67,15 @@ export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
 ];
 
 /** The number of entries into a journey or stage. A migrated execution counts only at its destination. */
-export const entriesOf = (counts: ReportResponse | StageReport): bigint =>
+export const countEntries = (counts: ReportResponse | StageReport): bigint =>
   ("started" in counts ? counts.started : counts.entered) + counts.migratedIn - counts.migratedOut;
 
 /** The denominator of the conversion rate: all entries, except executions that a customer merge ended. */
-export const ratedOf = (report: ReportResponse): bigint =>
+export const conversionDenominator = (report: ReportResponse): bigint =>
   report.outcomes
     .filter(({ status, outcome }) => status === Status.STOPPED && outcome === "merged")
-    .reduce((rest, { count }) => rest - count, entriesOf(report));
+    .reduce((rest, { count }) => rest - count, countEntries(report));
 
 /** The conversion rate: "33% (1 of 3)". */
-export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, ratedOf(report));
+export const formatConversionRate = (report: ReportResponse): string =>
+  formatRate(countEnds(report).converted, conversionDenominator(report));

@@ -2,12 +2,12 @@
 import { useMemo } from "react";
 import { titleOf } from "../../format/states";
 import { call } from "../core/client";
-import { useAnswer } from "../core/read";
+import { useApiQuery } from "../core/read";
 
 export const audienceTitle = ({ name, title }: { name: string; title: string }) => title || titleOf(name);
 
 export const useAudiences = (workspace: string, every = 30_000) =>
-  useAnswer(
+  useApiQuery(
     ["audiences", workspace],
     async (signal) => call((await import("./audiences")).Audiences.method.list, { workspace }, signal),
     { every },

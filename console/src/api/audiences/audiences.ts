@@ -2,7 +2,7 @@
 import { call } from "../core/client";
 import type { AudienceCustomer, PreviewAudienceResponse } from "../generated/sojourn/v1/audience_definitions_pb";
 import { Audiences } from "../generated/sojourn/v1/audiences_pb";
-import { collect } from "../core/pages";
+import { collectPages } from "../core/pages";
 
 export * from "../generated/sojourn/v1/audience_definitions_pb";
 export * from "../generated/sojourn/v1/audiences_pb";
@@ -11,17 +11,17 @@ export * from "../generated/sojourn/v1/broadcasts_pb";
 /** The timeout of calls that examine every member, in milliseconds. */
 export const countTimeout = 60_000;
 
-const SAMPLES = 10;
-const counters = ["customers", "members", "unknown", "unreadable", "errors", "added", "removed", "exits"] as const;
+const SAMPLE_SIZE = 10;
+const counterKeys = ["customers", "members", "unknown", "unreadable", "errors", "added", "removed", "exits"] as const;
 
 /** Adds up at most `pages` pages of a definition's preview. It is complete if `nextPageToken` is empty. */
 export async function previewAudience(workspace: string, text: string, pages: number, signal: AbortSignal) {
   const read = (pageToken: string, samples: number) =>
     call(Audiences.method.preview, { workspace, text, samples, pageToken }, signal);
-  const total: PreviewAudienceResponse = await read("", SAMPLES);
+  const total: PreviewAudienceResponse = await read("", SAMPLE_SIZE);
   for (let count = 1; count < pages && total.nextPageToken !== ""; count += 1) {
-    const page = await read(total.nextPageToken, SAMPLES - total.samples.length);
-    for (const counter of counters) total[counter] += page[counter];
+    const page = await read(total.nextPageToken, SAMPLE_SIZE - total.samples.length);
+    for (const counter of counterKeys) total[counter] += page[counter];
     total.samples.push(...page.samples);
     total.unreadableIn ||= page.unreadableIn;
     total.error ||= page.error;
@@ -30,15 +30,15 @@ export async function previewAudience(workspace: string, text: string, pages: nu
   return total;
 }
 
-interface Listing {
+interface ListMembersOptions {
   most: number;
   from?: string;
   attributes?: boolean;
   signal?: AbortSignal;
 }
 
-export const listMembers = (workspace: string, name: string, { most, from, attributes, signal }: Listing) =>
-  collect<AudienceCustomer>(
+export const listMembers = (workspace: string, name: string, { most, from, attributes, signal }: ListMembersOptions) =>
+  collectPages<AudienceCustomer>(
     most,
     async (pageToken, wanted) => {
       const request = { workspace, name, attributes, pageToken, pageSize: Math.min(1_000, wanted) };

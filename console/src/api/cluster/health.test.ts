@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { ClusterStatusSchema, HealthLevel, NodeState } from "../generated/sojourn/v1/cluster_pb";
-import { problemsOf, upgradeOf, wellOf } from "./health";
+import { clusterProblems, pendingUpgrade, describeHealthyCluster } from "./health";
 
 const node = (id: bigint, more: object = {}) => ({
   info: { id, name: `node-${id}`, state: NodeState.ACTIVE },
@@ -23,15 +23,15 @@ const status = (more: MessageInitShape<typeof ClusterStatusSchema>) =>
     ...more,
   });
 
-test("a whole cluster has no problem, and says how many nodes answer", () => {
-  expect(problemsOf(status({}))).toEqual([]);
-  expect(wellOf(status({}))).toBe("All 3 nodes are responding");
-  expect(wellOf(status({ nodes: [node(1n)] }))).toContain("without redundancy");
+test("a healthy cluster has no problems and reports how many nodes respond", () => {
+  expect(clusterProblems(status({}))).toEqual([]);
+  expect(describeHealthyCluster(status({}))).toBe("All 3 nodes are responding");
+  expect(describeHealthyCluster(status({ nodes: [node(1n)] }))).toContain("without redundancy");
 });
 
-test("what is grave comes first, each with what to do", () => {
+test("severe problems are listed first, each with advice", () => {
   const removed = { info: { id: 4n, name: "node-4", state: NodeState.REMOVED }, reachable: false };
-  const problems = problemsOf(
+  const problems = clusterProblems(
     status({
       nodes: [
         node(1n),
@@ -51,13 +51,13 @@ test("what is grave comes first, each with what to do", () => {
   expect(problems.every(({ advice }) => advice.length > 20)).toBe(true);
 });
 
-test("what only the server knows is shown too, and nothing twice", () => {
+test("problems reported by the server are included without duplicates", () => {
   const problems = [
     { kind: "suspended", level: HealthLevel.UNAVAILABLE, text: "it is suspended", advice: "run `begin`" },
     { kind: "no_owner", level: HealthLevel.UNAVAILABLE, text: "shards without an owner" },
     { kind: "under_replicated", level: HealthLevel.DEGRADED, text: "1 of 3 replicas", advice: "apply" },
   ];
-  expect(problemsOf(status({ problems, shards: [shard(0, { owner: 0n })] }))).toMatchObject([
+  expect(clusterProblems(status({ problems, shards: [shard(0, { owner: 0n })] }))).toMatchObject([
     { text: "1 shard has no owner: 0" },
     { grave: true, text: "It is suspended", advice: "Run “begin”." },
     { grave: false, text: "1 of 3 replicas" },
@@ -66,6 +66,6 @@ test("what only the server knows is shown too, and nothing twice", () => {
 
 test("an upgrade is unfinished while a node supports more than the cluster uses", () => {
   const nodes = [node(1n, { maxFeatureLevel: 8 }), node(2n, { maxFeatureLevel: 7 }), node(3n, { reachable: false })];
-  expect(upgradeOf(status({ featureLevel: 7, nodes }))).toEqual({ level: 8, behind: ["node-2"] });
-  expect(upgradeOf(status({ featureLevel: 8, nodes: nodes.slice(0, 1) }))).toBeUndefined();
+  expect(pendingUpgrade(status({ featureLevel: 7, nodes }))).toEqual({ level: 8, behind: ["node-2"] });
+  expect(pendingUpgrade(status({ featureLevel: 8, nodes: nodes.slice(0, 1) }))).toBeUndefined();
 });

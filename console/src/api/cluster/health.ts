@@ -8,9 +8,9 @@ import {
   type ShardStatus,
 } from "../generated/sojourn/v1/cluster_pb";
 
-import { relayOf } from "../messaging/relay";
+import { summariseRelay } from "../messaging/relay";
 
-export interface Ailment {
+export interface ClusterProblem {
   grave: boolean;
   /** What is wrong. */
   text: string;
@@ -25,7 +25,7 @@ export const nodeName = (status: ClusterStatus, id: bigint) =>
 
 const plural = (count: number, one: string, more = `${one}s`) => `${count} ${count === 1 ? one : more}`;
 
-const first = (shards: ShardStatus[]) => {
+const listFirstShards = (shards: ShardStatus[]) => {
   const numbers = shards.slice(0, 5).map((shard) => shard.shard);
   return `${numbers.join(", ")}${shards.length > 5 ? ` and ${shards.length - 5} more` : ""}`;
 };
@@ -36,13 +36,13 @@ const clockLimit = 500_000n;
 /** Problem codes from the server that are skipped, because the console describes these problems itself. */
 const reportedAbove = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused", "relay_failing"]);
 
-const sentence = (text: string) => (text.charAt(0).toUpperCase() + text.slice(1)).replaceAll(/`([^`]*)`/g, "“$1”");
+const toSentence = (text: string) => (text.charAt(0).toUpperCase() + text.slice(1)).replaceAll(/`([^`]*)`/g, "“$1”");
 
-export const isIn = (node: NodeStatus) => node.info?.state !== NodeState.REMOVED;
+export const isClusterMember = (node: NodeStatus) => node.info?.state !== NodeState.REMOVED;
 
-export function problemsOf(status: ClusterStatus): Ailment[] {
-  const problems: Ailment[] = [];
-  const nodes = status.nodes.filter(isIn);
+export function clusterProblems(status: ClusterStatus): ClusterProblem[] {
+  const problems: ClusterProblem[] = [];
+  const nodes = status.nodes.filter(isClusterMember);
   if (status.catalogOwner === 0n) {
     const down = nodes.filter((node) => !node.reachable).map((node) => node.info?.name);
     problems.push({
@@ -55,7 +55,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
   if (ownerless.length > 0) {
     problems.push({
       grave: true,
-      text: `${plural(ownerless.length, "shard has", "shards have")} no owner: ${first(ownerless)}`,
+      text: `${plural(ownerless.length, "shard has", "shards have")} no owner: ${listFirstShards(ownerless)}`,
       advice:
         "Signals for these shards are delayed. They recover within seconds if a majority of replicas is running; otherwise start the missing nodes.",
       shard: ownerless[0]?.shard,
@@ -85,7 +85,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     const why = closed.flatMap((shard) => shard.replicas).find((replica) => replica.why)?.why;
     problems.push({
       grave: true,
-      text: `${plural(closed.length, "shard has", "shards have")} a closed replica: ${first(closed)}`,
+      text: `${plural(closed.length, "shard has", "shards have")} a closed replica: ${listFirstShards(closed)}`,
       advice: `${why ? `${why}. ` : ""}The other replicas keep running. See the repair guide in the documentation.`,
       shard: closed[0]?.shard,
     });
@@ -94,7 +94,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
   if (wanting.length > 0) {
     problems.push({
       grave: false,
-      text: `${plural(wanting.length, "shard has", "shards have")} fewer replicas than planned: ${first(wanting)}`,
+      text: `${plural(wanting.length, "shard has", "shards have")} fewer replicas than planned: ${listFirstShards(wanting)}`,
       advice: "The missing replicas are being created. If this persists, check the change in progress.",
       shard: wanting[0]?.shard,
     });
@@ -106,31 +106,35 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
       advice: status.change.note || "Resume or cancel it.",
     });
   }
-  const { failure, waiting = 0n } = relayOf(status) ?? {};
+  const { failure, waiting = 0n } = summariseRelay(status) ?? {};
   if (failure) {
     problems.push({
       grave: true,
       text: "The email provider (SMTP) is failing",
-      advice: `${sentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} due to be sent` : ""}.`,
+      advice: `${toSentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} due to be sent` : ""}.`,
     });
   }
   const explained = closed.length > 0 || wanting.length > 0 || nodes.some((node) => !node.reachable);
   for (const { kind, level, text, advice } of status.problems) {
     if (reportedAbove.has(kind) || (explained && kind === "under_replicated")) continue;
-    problems.push({ grave: level === HealthLevel.UNAVAILABLE, text: sentence(text), advice: `${sentence(advice)}.` });
+    problems.push({
+      grave: level === HealthLevel.UNAVAILABLE,
+      text: toSentence(text),
+      advice: `${toSentence(advice)}.`,
+    });
   }
   return problems.toSorted((a, b) => Number(b.grave) - Number(a.grave));
 }
 
 /** Describes a healthy cluster. */
-export function wellOf(status: ClusterStatus): string {
-  const nodes = status.nodes.filter(isIn).length;
+export function describeHealthyCluster(status: ClusterStatus): string {
+  const nodes = status.nodes.filter(isClusterMember).length;
   return nodes === 1 ? "Running on a single node, without redundancy" : `All ${nodes} nodes are responding`;
 }
 
 /** Set while some node supports a higher feature level than the cluster uses. `behind`: the nodes that don't support it yet. */
-export function upgradeOf(status: ClusterStatus): { level: number; behind: string[] } | undefined {
-  const known = status.nodes.filter((node) => isIn(node) && node.maxFeatureLevel > 0);
+export function pendingUpgrade(status: ClusterStatus): { level: number; behind: string[] } | undefined {
+  const known = status.nodes.filter((node) => isClusterMember(node) && node.maxFeatureLevel > 0);
   const level = Math.max(0, ...known.map((node) => node.maxFeatureLevel));
   if (level <= status.featureLevel) return undefined;
   return { level, behind: known.filter((node) => node.maxFeatureLevel < level).map((node) => node.info?.name ?? "") };

@@ -8,15 +8,15 @@ import type {
 } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { missingPermission } from "../access/can";
-import { heard, silent } from "./connection";
+import { markConnected, markConnectionLost } from "./connection";
 import { toApiError } from "./errors";
 
 const transport = createGrpcWebTransport({ baseUrl: globalThis.location?.origin ?? "http://127.0.0.1" });
 
 /** The default timeout of a call, in milliseconds. It is also sent to the server as the deadline. */
-const patience = 10_000;
+const DEFAULT_TIMEOUT_MS = 10_000;
 
 /** Receives the event `unauthenticated` when the server no longer accepts the session. */
 export const sessionEvents = new EventTarget();
@@ -26,36 +26,36 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
   signal?: AbortSignal,
-  wait = patience,
+  wait = DEFAULT_TIMEOUT_MS,
 ): Promise<MessageShape<O>> {
   const missing = missingPermission(method, request);
   if (missing) throw new ConnectError(`you lack the permission ${missing}`, Code.PermissionDenied);
   try {
     const response = await transport.unary(method, signal, wait, undefined, request);
-    heard();
+    markConnected();
     return response.message;
   } catch (error) {
     if (ConnectError.from(error).code === Code.Unauthenticated)
       sessionEvents.dispatchEvent(new Event("unauthenticated"));
     if (!signal?.aborted) {
       const { cause, passing } = toApiError(error);
-      if (passing && cause === "") silent();
-      else heard();
+      if (passing && cause === "") markConnectionLost();
+      else markConnected();
     }
     throw error;
   }
 }
 
-/** Makes a write call. Rejects with `Failed`, which says whether the write may have been applied anyway. */
-export async function change<I extends DescMessage, O extends DescMessage>(
+/** Makes a write call. Rejects with `OperationError`, which says whether the write may have been applied anyway. */
+export async function callWrite<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
-  wait = patience,
+  wait = DEFAULT_TIMEOUT_MS,
 ): Promise<MessageShape<O>> {
   try {
     return await call(method, request, undefined, wait);
   } catch (error) {
-    throw new Failed(toApiError(error, true));
+    throw new OperationError(toApiError(error, true));
   }
 }
 

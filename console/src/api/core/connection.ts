@@ -10,15 +10,15 @@ export interface Connection {
 let state: Connection = { heardAt: 0, lost: false };
 const listeners = new Set<() => void>();
 
-function become(next: Connection) {
+function setConnectionState(next: Connection) {
   // While the connection state stays the same, notify listeners at most once a second.
   if (next.lost === state.lost && Math.floor(next.heardAt / 1000) === Math.floor(state.heardAt / 1000)) return;
   state = next;
   for (const listener of listeners) listener();
 }
 
-export const heard = () => become({ heardAt: Date.now(), lost: false });
-export const silent = () => become({ ...state, lost: true });
+export const markConnected = () => setConnectionState({ heardAt: Date.now(), lost: false });
+export const markConnectionLost = () => setConnectionState({ ...state, lost: true });
 
 export function useConnection(): Connection {
   return useSyncExternalStore(

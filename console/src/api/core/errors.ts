@@ -1,18 +1,18 @@
 // Turns server errors into messages for the user, and decodes the three google.rpc detail types that the server sends.
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type ApiError, Failed, refusal } from "../../format/api-error";
+import { type ApiError, OperationError, localRefusal } from "../../format/api-error";
 
-interface Details {
+interface ErrorDetails {
   reason?: string;
   retryAfter?: number;
   fields: { field: string; description: string }[];
 }
 
-type Read = (reader: BinaryReader, field: number) => boolean;
+type FieldReader = (reader: BinaryReader, field: number) => boolean;
 
 /** Reads one message; fields that `read` does not take are skipped. */
-function message(bytes: Uint8Array, read: Read) {
+function readMessage(bytes: Uint8Array, read: FieldReader) {
   const reader = new BinaryReader(bytes);
   while (reader.pos < reader.len) {
     const [field, type] = reader.tag();
@@ -20,19 +20,19 @@ function message(bytes: Uint8Array, read: Read) {
   }
 }
 
-function errorInfo(bytes: Uint8Array, details: Details) {
-  message(bytes, (reader, field) => {
+function errorInfo(bytes: Uint8Array, details: ErrorDetails) {
+  readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     details.reason = reader.string();
     return true;
   });
 }
 
-function retryInfo(bytes: Uint8Array, details: Details) {
-  message(bytes, (reader, field) => {
+function retryInfo(bytes: Uint8Array, details: ErrorDetails) {
+  readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     let millis = 0;
-    message(reader.bytes(), (duration, part) => {
+    readMessage(reader.bytes(), (duration, part) => {
       if (part === 1) millis += Number(duration.int64()) * 1000;
       else if (part === 2) millis += duration.int32() / 1e6;
       else return false;
@@ -43,11 +43,11 @@ function retryInfo(bytes: Uint8Array, details: Details) {
   });
 }
 
-function badRequest(bytes: Uint8Array, details: Details) {
-  message(bytes, (reader, field) => {
+function badRequest(bytes: Uint8Array, details: ErrorDetails) {
+  readMessage(bytes, (reader, field) => {
     if (field !== 1) return false;
     const violation = { field: "", description: "" };
-    message(reader.bytes(), (part, number) => {
+    readMessage(reader.bytes(), (part, number) => {
       if (number === 1) violation.field = part.string();
       else if (number === 2) violation.description = part.string();
       else return false;
@@ -58,8 +58,8 @@ function badRequest(bytes: Uint8Array, details: Details) {
   });
 }
 
-function detailsOf(error: ConnectError): Details {
-  const details: Details = { fields: [] };
+function detailsOf(error: ConnectError): ErrorDetails {
+  const details: ErrorDetails = { fields: [] };
   for (const detail of error.details) {
     if (!("type" in detail)) continue;
     if (detail.type === "google.rpc.ErrorInfo") errorInfo(detail.value, details);
@@ -69,12 +69,12 @@ function detailsOf(error: ConnectError): Details {
   return details;
 }
 
-interface Sentence {
+interface ErrorText {
   title: string;
   advice: string;
 }
 
-const sentences: Record<string, Sentence> = {
+const textsByReason: Record<string, ErrorText> = {
   not_owner: {
     title: "This shard has no owner right now",
     advice: "Nothing was changed. Another node usually takes over within seconds; if not, check the Cluster page.",
@@ -98,12 +98,12 @@ const sentences: Record<string, Sentence> = {
 };
 
 /** A call that got no answer at all. */
-const unreachable: Sentence = {
+const unreachableText: ErrorText = {
   title: "The server is not responding",
   advice: "The page retries automatically. If this continues, check that the node is running.",
 };
 
-const byCode: Partial<Record<Code, Sentence>> = {
+const textsByCode: Partial<Record<Code, ErrorText>> = {
   [Code.InvalidArgument]: { title: "Invalid input", advice: "Correct it and try again." },
   [Code.NotFound]: { title: "Not found", advice: "Check the name and the workspace." },
   [Code.FailedPrecondition]: { title: "The request was refused", advice: "Nothing was changed." },
@@ -118,7 +118,7 @@ const byCode: Partial<Record<Code, Sentence>> = {
   [Code.PermissionDenied]: { title: "Permission denied", advice: "An administrator can give you the permission." },
   [Code.Unauthenticated]: { title: "You are not logged in", advice: "Log in, and come back to this page." },
   [Code.Unimplemented]: { title: "The server doesn't support this", advice: "Upgrade the server to use this feature." },
-  [Code.Unavailable]: unreachable,
+  [Code.Unavailable]: unreachableText,
   [Code.Internal]: { title: "Internal server error", advice: "See the server log for details, and please report it." },
   [Code.DataLoss]: {
     title: "Stored data cannot be read",
@@ -126,14 +126,14 @@ const byCode: Partial<Record<Code, Sentence>> = {
   },
 };
 
-const upper = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Set `changes` for a write, so that a missing response is reported as an unknown outcome. */
 export function toApiError(error: unknown, changes = false): ApiError {
   const wrong = ConnectError.from(error);
   // The server reports its own limits as gRPC errors, so a plain HTTP 413 comes from a proxy.
   if (wrong.rawMessage === "HTTP 413")
-    return refusal(
+    return localRefusal(
       "The request is too large for the proxy in front of Sojourn",
       "Nothing was changed. Ask an operator to raise its limit (client_max_body_size in nginx).",
     );
@@ -148,10 +148,10 @@ export function toApiError(error: unknown, changes = false): ApiError {
         title: "The outcome is unknown",
         advice: "The server didn't respond in time. It is safe to try again: the change is applied only once.",
       }
-    : (sentences[cause] ?? (silent ? unreachable : byCode[wrong.code]) ?? unreachable);
-  const detail = upper(wrong.rawMessage);
+    : (textsByReason[cause] ?? (silent ? unreachableText : textsByCode[wrong.code]) ?? unreachableText);
+  const detail = capitalise(wrong.rawMessage);
   // The message of a validation error only repeats its fields.
-  const informative = (cause === "" || sentences[cause] === undefined) && details.fields.length === 0;
+  const informative = (cause === "" || textsByReason[cause] === undefined) && details.fields.length === 0;
   return {
     ...base,
     detail: !unknown && !broken && !silent && informative && detail !== "" ? detail : undefined,
@@ -169,7 +169,7 @@ export async function ifSupported<T>(option: boolean, send: (option: boolean) =>
   try {
     return await send(option);
   } catch (error) {
-    if (option && error instanceof Failed && error.apiError.cause === "earlier_version") return send(false);
+    if (option && error instanceof OperationError && error.apiError.cause === "earlier_version") return send(false);
     throw error;
   }
 }

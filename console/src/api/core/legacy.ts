@@ -4,7 +4,7 @@ import type { EndpointState } from "../generated/sojourn/v1/journeys_pb";
 import type { Event } from "../generated/sojourn/v1/types_pb";
 
 /** Fills in the fields that nodes up to 0.3.0 give only as text. */
-export function decodeWay(way: Way): Way {
+export function decodeTransition(way: Way): Way {
   if (way.state !== Way_State.UNSPECIFIED) return way;
   let state = Way_State.OPEN;
   if (way.text.includes("not in this visit any more")) state = Way_State.WINDOW_CLOSED;

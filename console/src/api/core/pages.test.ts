@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { collect, type Pages } from "./pages";
+import { collectPages, type Pages } from "./pages";
 
 const pages: Record<string, Pages<number>> = {
   "": { items: [1, 2], next: "a" },
@@ -10,16 +10,16 @@ const pages: Record<string, Pages<number>> = {
 const read = async (token: string) => pages[token] ?? expect.unreachable(`no page ${token}`);
 
 test("an empty page does not end the list", async () => {
-  expect(await collect(Infinity, read)).toEqual({ items: [1, 2, 3, 4], next: "" });
+  expect(await collectPages(Infinity, read)).toEqual({ items: [1, 2, 3, 4], next: "" });
 });
 
 test("collecting stops at the limit and can continue from there", async () => {
   const wanted: number[] = [];
-  const first = await collect(3, (token, missing) => {
+  const first = await collectPages(3, (token, missing) => {
     wanted.push(missing);
     return read(token);
   });
   expect(first).toEqual({ items: [1, 2, 3], next: "c" });
   expect(wanted).toEqual([3, 1, 1]);
-  expect(await collect(3, read, first.next)).toEqual({ items: [4], next: "" });
+  expect(await collectPages(3, read, first.next)).toEqual({ items: [4], next: "" });
 });

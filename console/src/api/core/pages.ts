@@ -8,7 +8,7 @@ export interface Pages<T> {
  * Follows page tokens until there are at least `most` items or the list ends. A short or empty page is not the end: only
  * an empty token is. `wanted` is the number of items still missing.
  */
-export async function collect<T>(
+export async function collectPages<T>(
   most: number,
   read: (pageToken: string, wanted: number) => Promise<Pages<T>>,
   from = "",

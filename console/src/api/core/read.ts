@@ -15,15 +15,15 @@ import type { ApiError } from "../../format/api-error";
 import { call } from "./client";
 import { toApiError } from "./errors";
 
-export const refresh = 5_000;
+export const REFRESH_INTERVAL_MS = 5_000;
 
-export const queries = new QueryClient({
+export const queryClient = new QueryClient({
   defaultOptions: {
     queries: {
       networkMode: "always",
       staleTime: 1_000,
       gcTime: 5 * 60_000,
-      refetchInterval: refresh,
+      refetchInterval: REFRESH_INTERVAL_MS,
       structuralSharing: false,
       retry: (count, error) => count < 2 && toApiError(error).passing,
       retryDelay: (count, error) => toApiError(error).retryAfter ?? 400 * 2 ** count,
@@ -32,7 +32,7 @@ export const queries = new QueryClient({
 });
 
 /** The state of a read. The previous data stays available during a refresh. */
-export interface Read<T> {
+export interface ReadState<T> {
   data: T | undefined;
   /** Why the latest request failed. `data` may still hold an earlier response. */
   error: ApiError | undefined;
@@ -41,7 +41,7 @@ export interface Read<T> {
   again: () => void;
 }
 
-export interface AskOptions {
+export interface ApiQueryOptions {
   /** Milliseconds between two calls. With `false`, the call is repeated only while the server cannot answer yet. */
   every?: number | false;
   /** No request is sent while this is false. */
@@ -53,15 +53,15 @@ export interface AskOptions {
 /** Whether an error is worth retrying. A timeout is not: repeating an expensive call would slow the server further. */
 const isUnavailable = (error: unknown) => error instanceof ConnectError && error.code === Code.Unavailable;
 
-export function useAnswer<T>(
+export function useApiQuery<T>(
   key: readonly unknown[],
   ask: (signal: AbortSignal) => Promise<T>,
-  { every = refresh, when = true, keep }: AskOptions = {},
-): Read<T> {
+  { every = REFRESH_INTERVAL_MS, when = true, keep }: ApiQueryOptions = {},
+): ReadState<T> {
   const { data, error, dataUpdatedAt, refetch } = useQuery({
     queryKey: key,
     queryFn: ({ signal }) => ask(signal),
-    refetchInterval: ({ state }) => every || (isUnavailable(state.error) ? refresh : false),
+    refetchInterval: ({ state }) => every || (isUnavailable(state.error) ? REFRESH_INTERVAL_MS : false),
     enabled: when,
     placeholderData: (before, query) =>
       keep !== undefined && key.slice(0, keep).every((part, at) => part === query?.queryKey[at]) ? before : undefined,
@@ -72,7 +72,7 @@ export function useAnswer<T>(
   );
 }
 
-export function keyOf<I extends DescMessage, O extends DescMessage>(
+export function queryKeyOf<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
 ) {
@@ -82,10 +82,10 @@ export function keyOf<I extends DescMessage, O extends DescMessage>(
 export function useRead<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
-  options?: AskOptions,
-): Read<MessageShape<O>> {
-  return useAnswer(keyOf(method, request), (signal) => call(method, request, signal), options);
+  options?: ApiQueryOptions,
+): ReadState<MessageShape<O>> {
+  return useApiQuery(queryKeyOf(method, request), (signal) => call(method, request, signal), options);
 }
 
 /** Refetches everything on the page. Call it after a write. */
-export const refreshAll = () => queries.invalidateQueries();
+export const refreshAll = () => queryClient.invalidateQueries();

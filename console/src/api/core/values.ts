@@ -1,8 +1,8 @@
 // Values of facts, variables and attributes, as people read them.
-import { moment, span } from "../../format/times";
+import { formatDateTime, formatDuration } from "../../format/times";
 import type { Value } from "../generated/sojourn/v1/types_pb";
 
-function plain(value: Value | undefined): unknown {
+function toPlainValue(value: Value | undefined): unknown {
   const kind = value?.kind;
   switch (kind?.case) {
     case "bool":
@@ -15,19 +15,19 @@ function plain(value: Value | undefined): unknown {
       return `${kind.value.length} bytes`;
     case "timestamp":
       // Passing 1970 as the current time forces the year to be shown.
-      return moment(kind.value, 0n);
+      return formatDateTime(kind.value, 0n);
     case "duration":
-      return span(Number(kind.value) / 1e6);
+      return formatDuration(Number(kind.value) / 1e6);
     case "list":
-      return kind.value.values.map(plain);
+      return kind.value.values.map(toPlainValue);
     case "map":
-      return Object.fromEntries(Object.entries(kind.value.fields).map(([key, inner]) => [key, plain(inner)]));
+      return Object.fromEntries(Object.entries(kind.value.fields).map(([key, inner]) => [key, toPlainValue(inner)]));
     default:
       return null;
   }
 }
 
-export const showPlain = (value: unknown): string =>
+export const formatPlainValue = (value: unknown): string =>
   typeof value === "string"
     ? value
     : value === null || value === undefined
@@ -36,7 +36,7 @@ export const showPlain = (value: unknown): string =>
         ? JSON.stringify(value)
         : String(value);
 
-export const valueText = (value: Value | undefined) => showPlain(plain(value));
+export const valueText = (value: Value | undefined) => formatPlainValue(toPlainValue(value));
 
 /** JSON as an application sent it. */
 export function readJson(bytes: Uint8Array): unknown {

@@ -9,15 +9,15 @@ import {
   type FoundCustomer,
   type GetCustomerResponse,
 } from "../generated/sojourn/v1/customers_pb";
-import { type Read, useRead } from "../core/read";
+import { type ReadState, useRead } from "../core/read";
 
-const textOf = ({ name, value }: Identifier) => `${name}=${value}`.toLowerCase();
+const cacheKeyOf = ({ name, value }: Identifier) => `${name}=${value}`.toLowerCase();
 
 /** Caches the primary identifier of customers found by another one, because a direct read is cheaper than a search. */
-const keys = new Map<string, Identifier>();
+const primaryIdentifiers = new Map<string, Identifier>();
 
 /** Reads `name=value`; anything else is an email address. */
-export function identifierOf(text: string): Identifier {
+export function parseIdentifier(text: string): Identifier {
   const [, name, value] = /^([a-z][a-z0-9_.-]*)\s*=\s*(\S.*)$/i.exec(text.trim()) ?? [];
   return name && value ? { name, value } : { name: "email", value: text.trim() };
 }
@@ -28,24 +28,25 @@ export async function getCustomer(
   customer: Identifier,
   signal?: AbortSignal,
 ): Promise<GetCustomerResponse> {
-  const wanted = textOf(customer);
+  const wanted = cacheKeyOf(customer);
   const place = `${workspace} ${wanted}`;
   const get = ({ name, value }: Identifier) =>
     call(Customers.method.get, { workspace, customer: { name, value } }, signal);
   try {
-    return await get(keys.get(place) ?? customer);
+    return await get(primaryIdentifiers.get(place) ?? customer);
   } catch (error) {
     if (!toApiError(error).missing) throw error;
     const { customers } = await call(Customers.method.find, { workspace, prefix: wanted, limit: 100 }, signal);
-    const key = customers.find(({ identifiers }) => identifiers.some((one) => textOf(one) === wanted))?.identifiers[0];
+    const key = customers.find(({ identifiers }) => identifiers.some((one) => cacheKeyOf(one) === wanted))
+      ?.identifiers[0];
     if (!key) throw error;
-    keys.set(place, key);
+    primaryIdentifiers.set(place, key);
     return get(key);
   }
 }
 
 /** Debounces `text` by `delay` milliseconds. */
-export function useSettled(text: string, delay = 150): string {
+export function useDebounced(text: string, delay = 150): string {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(text), delay);
@@ -55,17 +56,17 @@ export function useSettled(text: string, delay = 150): string {
 }
 
 /** Finds customers with an identifier that starts with `text`, which may have the form `name=value`. */
-export function useFound(workspace: string, text: string, limit = 8): Read<FindCustomersResponse> {
-  const prefix = useSettled(text.trim());
+export function useCustomerSearch(workspace: string, text: string, limit = 8): ReadState<FindCustomersResponse> {
+  const prefix = useDebounced(text.trim());
   return useRead(Customers.method.find, { workspace, prefix, limit }, { when: prefix !== "", every: false, keep: 2 });
 }
 
 /** The customer's identifier that starts with `text`, or else their first one. */
-export function matching({ identifiers }: FoundCustomer, text: string): Identifier | undefined {
+export function matchingIdentifier({ identifiers }: FoundCustomer, text: string): Identifier | undefined {
   const small = text.trim().toLowerCase();
   return (
     identifiers.find(({ value }) => value.toLowerCase().startsWith(small)) ??
-    identifiers.find((one) => textOf(one).startsWith(small)) ??
+    identifiers.find((one) => cacheKeyOf(one).startsWith(small)) ??
     identifiers[0]
   );
 }

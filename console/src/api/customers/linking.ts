@@ -1,8 +1,8 @@
 // Linked identifiers: the workspace's settings, and the conflicts between customers.
 import { call } from "../core/client";
 import { Linking } from "../generated/sojourn/v1/linking_pb";
-import { collect } from "../core/pages";
-import { useAnswer, useRead } from "../core/read";
+import { collectPages } from "../core/pages";
+import { useApiQuery, useRead } from "../core/read";
 
 export { type IdentitySettings, Linking, type MergeResponse } from "../generated/sojourn/v1/linking_pb";
 
@@ -16,10 +16,10 @@ export const useIdentity = (workspace: string) => useRead(Linking.method.getSett
 
 /** Scans all customers, so it runs only on request. The result is sorted newest first. */
 export const useConflicts = (workspace: string) =>
-  useAnswer(
+  useApiQuery(
     ["identity conflicts", workspace],
     async (signal) => {
-      const { items, next } = await collect(conflictLimit, async (pageToken) => {
+      const { items, next } = await collectPages(conflictLimit, async (pageToken) => {
         const page = await call(Linking.method.listConflicts, { workspace, pageToken }, signal);
         return { items: page.conflicts, next: page.nextPageToken };
       });

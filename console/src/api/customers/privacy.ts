@@ -2,8 +2,8 @@
 import type { Identifier } from "../../routing";
 import { call } from "../core/client";
 import { type FoundRecord, Privacy } from "../generated/sojourn/v1/privacy_pb";
-import { collect } from "../core/pages";
-import { useAnswer } from "../core/read";
+import { collectPages } from "../core/pages";
+import { useApiQuery } from "../core/read";
 
 export {
   type Erasure,
@@ -16,10 +16,10 @@ export {
 
 /** Searches the whole workspace for the records that carry an identifier. Each `search` runs once. */
 export const useRecords = (workspace: string, { name, value }: Identifier, search: string) =>
-  useAnswer(
+  useApiQuery(
     ["records that carry", workspace, name, value, search],
     async (signal) => {
-      const { items } = await collect(1, async (pageToken) => {
+      const { items } = await collectPages(1, async (pageToken) => {
         const page = await call(
           Privacy.method.listRecords,
           { workspace, customer: { name, value }, pageToken },
@@ -35,7 +35,7 @@ export const useRecords = (workspace: string, { name, value }: Identifier, searc
 /** Everything stored about a customer as JSON Lines, and the records that carry their identifier. */
 export async function exportCustomer(workspace: string, { name, value }: Identifier) {
   const [records, notes]: [FoundRecord[], string[]] = [[], []];
-  const { items } = await collect(Infinity, async (pageToken) => {
+  const { items } = await collectPages(Infinity, async (pageToken) => {
     const page = await call(Privacy.method.export, { workspace, customer: { name, value }, pageToken });
     records.push(...page.records);
     notes.push(...page.notes);

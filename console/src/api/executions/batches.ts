@@ -1,8 +1,8 @@
 // Batches, which apply one operation to every record that matches a filter.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Failed, refusal } from "../../format/api-error";
+import { OperationError, localRefusal } from "../../format/api-error";
 import { broadcastTitle, titleOf } from "../../format/states";
-import { call, change } from "../core/client";
+import { call, callWrite } from "../core/client";
 import {
   type Batch,
   Batches,
@@ -11,7 +11,7 @@ import {
   type BatchResult,
   type StartBatchRequestSchema,
 } from "../generated/sojourn/v1/batches_pb";
-import { collect } from "../core/pages";
+import { collectPages } from "../core/pages";
 
 export * from "../generated/sojourn/v1/batches_pb";
 
@@ -21,20 +21,20 @@ export type Operation = NonNullable<MessageInitShape<typeof BatchOperationSchema
 export const defaultRate = 1_000;
 
 /** The permissions that an operation needs, in addition to `executions.act`. */
-export function operationNeeds(operation: Operation["case"]): readonly string[] {
+export function operationPermissions(operation: Operation["case"]): readonly string[] {
   if (operation === "override") return ["executions.override"];
   if (operation === "migrate") return ["executions.override", "journeys.publish"];
   if (operation === "enrol") return ["journeys.publish"];
   return operation === "signal" ? ["signals.send"] : [];
 }
 
-/** Starts a batch and returns its number. Repeating the request's ID is safe. Rejects with `Failed`. */
+/** Starts a batch and returns its number. Repeating the request's ID is safe. Rejects with `OperationError`. */
 export async function startBatch(request: MessageInitShape<typeof StartBatchRequestSchema>): Promise<number> {
-  const { batch, contentDiffers } = await change(Batches.method.start, request);
+  const { batch, contentDiffers } = await callWrite(Batches.method.start, request);
   const number = Number(batch?.number);
   if (contentDiffers) {
     const advice = "Your first attempt succeeded, so the changes you made since were ignored. Check it under Batches.";
-    throw new Failed(refusal(`Batch ${number} has already started`, advice));
+    throw new OperationError(localRefusal(`Batch ${number} has already started`, advice));
   }
   return number;
 }
@@ -70,7 +70,7 @@ export function describeOperation({ operation: wrapped }: Batch): string {
 }
 
 /** The number of records that the batch has reached. */
-export const processed = ({ counts }: Batch) => (counts ? counts.done + counts.skipped + counts.refused : 0n);
+export const processedCount = ({ counts }: Batch) => (counts ? counts.done + counts.skipped + counts.refused : 0n);
 
 /** The first `most` results, optionally only those with one outcome. */
 export async function listResults(
@@ -80,7 +80,7 @@ export async function listResults(
   most = Number.POSITIVE_INFINITY,
   signal?: AbortSignal,
 ): Promise<{ results: BatchResult[]; more: boolean }> {
-  const { items, next } = await collect(most, async (pageToken, wanted) => {
+  const { items, next } = await collectPages(most, async (pageToken, wanted) => {
     const request = { workspace, number, outcome, pageSize: Math.min(1_000, wanted), pageToken };
     const page = await call(Batches.method.listResults, request, signal);
     return { items: page.results, next: page.nextPageToken };

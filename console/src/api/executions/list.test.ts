@@ -1,16 +1,16 @@
 import { create } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { micros, setClock } from "../../format/times";
+import { toMicros, setClock } from "../../format/times";
 import { ExecutionSchema } from "../generated/sojourn/v1/executions_pb";
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
-import { dueOf, requestOf } from "./list";
+import { nextDeadline, toApiFilter } from "./list";
 
 beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
 
 const day = 86_400_000_000n;
-const now = micros(Date.now());
+const now = toMicros(Date.now());
 
-test("every key of a filter is asked for, with all of its values", () => {
+test("the request includes every key and value of a filter", () => {
   const filter = {
     journey: ["loan", "card"],
     version: ["3", "old"],
@@ -22,7 +22,7 @@ test("every key of a filter is asked for, with all of its values", () => {
     due: ["1d"],
     where: ["vars.amount > 10", 'customer.country == "NL"'],
   };
-  const request = requestOf(filter);
+  const request = toApiFilter(filter);
   expect(request).toMatchObject({
     journeys: ["loan", "card"],
     versions: [3],
@@ -36,13 +36,13 @@ test("every key of a filter is asked for, with all of its values", () => {
   const [started, due] = [request.started?.[0], request.due?.[0]];
   expect(Number((started?.to ?? 0n) - (started?.from ?? 0n)) / 1e6).toBe(7 * 86_400);
   expect(Number((due?.to ?? 0n) - now) / 1e6).toBeCloseTo(86_400, -2);
-  expect(requestOf({ where: ["vars.a"] }).where).toBe("vars.a");
-  expect(requestOf({ where: ["vars.a"], application: ["CRM"] }).where).toBe(
+  expect(toApiFilter({ where: ["vars.a"] }).where).toBe("vars.a");
+  expect(toApiFilter({ where: ["vars.a"], application: ["CRM"] }).where).toBe(
     '(vars.a) && (execution.application == "CRM")',
   );
 });
 
-test("what is due is the first deadline, and is looked for ahead", () => {
+test("an execution is due at its earliest deadline", () => {
   const timer = (kind: TimerKind, days: bigint) => ({
     visit: 1,
     kind,
@@ -58,5 +58,5 @@ test("what is due is the first deadline, and is looked for ahead", () => {
     timer(TimerKind.STALLED, 1n),
   ];
   const execution = create(ExecutionSchema, { id: "a", visit: 1, timers });
-  expect(dueOf(execution)).toBe(now + 3n * day);
+  expect(nextDeadline(execution)).toBe(now + 3n * day);
 });

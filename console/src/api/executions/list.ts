@@ -12,8 +12,8 @@ import {
   Executions,
 } from "../generated/sojourn/v1/executions_pb";
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
-import { collect } from "../core/pages";
-import { type Read, useAnswer } from "../core/read";
+import { collectPages } from "../core/pages";
+import { type ReadState, useApiQuery } from "../core/read";
 import { clusterLevel } from "../access/session";
 
 export const statusWords = {
@@ -33,11 +33,11 @@ export const statusWord = (status: Status): StatusWord | "" =>
 /** The label of a status. The API and URLs say "held" where the console says "paused". */
 export const statusLabel = (word: string) => (word === "held" ? "paused" : word);
 
-export const isInside = (execution: Execution) =>
+export const isInProgress = (execution: Execution) =>
   execution.status === Status.ACTIVE || execution.status === Status.HELD;
 
 /** When the stage or the journey runs out of time, whichever is first. */
-export function dueOf(execution: Execution): bigint | undefined {
+export function nextDeadline(execution: Execution): bigint | undefined {
   const deadlines = execution.timers.filter(
     ({ kind, visit }) =>
       (kind === TimerKind.STAGE_DEADLINE && visit === execution.visit) || kind === TimerKind.JOURNEY_DEADLINE,
@@ -47,21 +47,21 @@ export function dueOf(execution: Execution): bigint | undefined {
     .reduce<bigint | undefined>((a, b) => (a === undefined || b < a ? b : a), undefined);
 }
 
-const yes = (values: string[] | undefined) => (values?.length === 1 ? values[0] !== "no" : undefined);
+const parseYesNo = (values: string[] | undefined) => (values?.length === 1 ? values[0] !== "no" : undefined);
 
-const rangesOf = (spans: string[] | undefined, ahead = false) =>
+const parseTimeRanges = (spans: string[] | undefined, ahead = false) =>
   (spans ?? []).map((span) => readSpan(span, new Date(), ahead)).filter((range) => range !== undefined);
 
-const combine = (conditions: string[], operator: "&&" | "||") =>
+const joinConditions = (conditions: string[], operator: "&&" | "||") =>
   conditions.length > 1 ? conditions.map((condition) => `(${condition})`).join(` ${operator} `) : conditions[0];
 
 /**
  * Converts a filter to its API form. Relative periods are resolved against the current time, so call it for each
  * request.
  */
-export function requestOf(filter: Filter): MessageInitShape<typeof ExecutionFilterSchema> {
+export function toApiFilter(filter: Filter): MessageInitShape<typeof ExecutionFilterSchema> {
   const applications = filter.application?.map((name) => `execution.application == ${JSON.stringify(name)}`);
-  const conditions = [filter.where, applications].flatMap((any) => combine(any ?? [], "||") ?? []);
+  const conditions = [filter.where, applications].flatMap((any) => joinConditions(any ?? [], "||") ?? []);
   return {
     journeys: filter.journey,
     stages: filter.stage,
@@ -73,21 +73,21 @@ export function requestOf(filter: Filter): MessageInitShape<typeof ExecutionFilt
       const cut = customer.indexOf("=");
       return cut > 0 ? [{ name: customer.slice(0, cut), value: customer.slice(cut + 1) }] : [];
     }),
-    incident: yes(filter.incident),
-    overdue: yes(filter.overdue),
-    stalled: yes(filter.stalled),
-    started: rangesOf(filter.started),
-    entered: rangesOf(filter.entered),
-    ended: rangesOf(filter.ended),
+    incident: parseYesNo(filter.incident),
+    overdue: parseYesNo(filter.overdue),
+    stalled: parseYesNo(filter.stalled),
+    started: parseTimeRanges(filter.started),
+    entered: parseTimeRanges(filter.entered),
+    ended: parseTimeRanges(filter.ended),
     // The list must match the counts on Home, which use event time from level 10.
     ...(filter.ended && clusterLevel() >= 10 && { endedByEventTime: true }),
-    due: rangesOf(filter.due, true),
+    due: parseTimeRanges(filter.due, true),
     visited: filter.visited,
     moved: filter.moved?.flatMap((move) => {
       const [from, to] = move.split(":");
       return from && to ? [{ from, to }] : [];
     }),
-    where: combine(conditions, "&&"),
+    where: joinConditions(conditions, "&&"),
   };
 }
 
@@ -98,7 +98,7 @@ const orders: Record<Order, ExecutionOrder> = {
   due: ExecutionOrder.DUE,
 };
 
-export interface List {
+export interface ExecutionList {
   executions: Execution[];
   /** There are more than were fetched. */
   more: boolean;
@@ -113,7 +113,7 @@ export interface Sorting {
   newest: boolean;
 }
 
-const page = 1_000;
+const PAGE_SIZE = 1_000;
 
 /** Fetches the first `most` executions that match the filter. */
 export async function listExecutions(
@@ -122,18 +122,18 @@ export async function listExecutions(
   most: number,
   sorting?: Sorting,
   signal?: AbortSignal,
-): Promise<List> {
+): Promise<ExecutionList> {
   const request = {
     workspace,
-    filter: requestOf(filter),
+    filter: toApiFilter(filter),
     ...(sorting && { order: orders[sorting.order], descending: sorting.newest, partial: true }),
   };
   const missing = new Set<number>();
   try {
-    const { items, next } = await collect(most, async (pageToken, wanted) => {
+    const { items, next } = await collectPages(most, async (pageToken, wanted) => {
       const answer = await call(
         Executions.method.list,
-        { ...request, pageSize: Math.min(page, wanted), pageToken },
+        { ...request, pageSize: Math.min(PAGE_SIZE, wanted), pageToken },
         signal,
       );
       for (const shard of answer.missingShards) missing.add(shard);
@@ -152,9 +152,9 @@ export const useCount = (
   workspace: string,
   filter: Filter,
   { when = true, every = 15_000 }: { when?: boolean; every?: number } = {},
-): Read<CountExecutionsResponse> =>
-  useAnswer(
+): ReadState<CountExecutionsResponse> =>
+  useApiQuery(
     ["count", workspace, JSON.stringify(filter)],
-    (signal) => call(Executions.method.count, { workspace, filter: requestOf(filter) }, signal),
+    (signal) => call(Executions.method.count, { workspace, filter: toApiFilter(filter) }, signal),
     { when, every },
   );

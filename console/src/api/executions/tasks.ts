@@ -1,23 +1,23 @@
 // Claims and completes tasks, and explains a refusal when another user acted first.
-import { Failed } from "../../format/api-error";
-import { call, change } from "../core/client";
+import { OperationError } from "../../format/api-error";
+import { call, callWrite } from "../core/client";
 import { type Execution, Executions, type OwedInfo } from "../generated/sojourn/v1/executions_pb";
 import { type Task, Tasks } from "../generated/sojourn/v1/tasks_pb";
 
 export { type Task, Tasks } from "../generated/sojourn/v1/tasks_pb";
 
 /** The pending action of an open task. A task's ID ends with the number of its action. */
-export const owedOf = ({ id }: Task, execution: Execution): OwedInfo | undefined =>
+export const pendingActionOf = ({ id }: Task, execution: Execution): OwedInfo | undefined =>
   execution.owed.find(({ number }) => id.endsWith(`.${number}`));
 
 /**
  * Explains a refusal if another user closed or claimed the task first. `claims` is true if the refused call was a
  * claim.
  */
-async function sooner(workspace: string, task: Task, claims: boolean): Promise<string | undefined> {
+async function explainTaskConflict(workspace: string, task: Task, claims: boolean): Promise<string | undefined> {
   try {
     const { execution } = await call(Executions.method.get, { execution: { workspace, id: task.execution } });
-    const owed = execution && owedOf(task, execution);
+    const owed = execution && pendingActionOf(task, execution);
     if (!owed) return "Someone else has already closed this task";
     return claims && owed.claimedBy !== "" ? `This task is now assigned to ${owed.claimedBy}` : undefined;
   } catch {
@@ -25,30 +25,30 @@ async function sooner(workspace: string, task: Task, claims: boolean): Promise<s
   }
 }
 
-interface By {
+interface RequestContext {
   workspace: string;
   requestId: string;
   actor: string;
 }
 
-async function reportOutcome(task: Task, by: By, done: Promise<unknown>, claims = false) {
+async function reportOutcome(task: Task, by: RequestContext, done: Promise<unknown>, claims = false) {
   try {
     await done;
   } catch (error) {
-    if (!(error instanceof Failed) || error.apiError.cause !== "refused") throw error;
-    const title = await sooner(by.workspace, task, claims);
+    if (!(error instanceof OperationError) || error.apiError.cause !== "refused") throw error;
+    const title = await explainTaskConflict(by.workspace, task, claims);
     throw title === undefined
       ? error
-      : new Failed({ ...error.apiError, title, detail: undefined, advice: "Nothing was changed." });
+      : new OperationError({ ...error.apiError, title, detail: undefined, advice: "Nothing was changed." });
   }
 }
 
 /** Assigns a task to `to`, or unassigns it if `to` is empty. */
-export const claimTask = (task: Task, to: string, by: By) =>
-  reportOutcome(task, by, change(Tasks.method.claim, { ...by, id: task.id, to }), to !== "");
+export const claimTask = (task: Task, to: string, by: RequestContext) =>
+  reportOutcome(task, by, callWrite(Tasks.method.claim, { ...by, id: task.id, to }), to !== "");
 
 /** A result as JSON, with optional notes, or the reason why the task cannot be done. */
 export type Completion = { result: Uint8Array; reason?: string } | { failed: string };
 
-export const completeTask = (task: Task, what: Completion, by: By) =>
-  reportOutcome(task, by, change(Tasks.method.complete, { ...by, id: task.id, ...what }));
+export const completeTask = (task: Task, what: Completion, by: RequestContext) =>
+  reportOutcome(task, by, callWrite(Tasks.method.complete, { ...by, id: task.id, ...what }));

@@ -1,12 +1,12 @@
 // The timeline as support staff read it: one line for each signal, move and message, without the bookkeeping.
-import { ENROLLED } from "../../format/notices";
+import { ENROLLED_SIGNAL } from "../../format/notices";
 import { broadcastOf } from "../../format/states";
 import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
 import { type Action, type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { isImportSkip } from "../core/legacy";
-import { type Find, type Item, itemsOf } from "./timeline";
+import { type JourneyLookup, type TimelineItem, timelineItems } from "./timeline";
 
 /** Sojourn's signals about an email. */
 const emailSignals = new Map<string, (email: string) => string>([
@@ -21,22 +21,22 @@ const emailSignals = new Map<string, (email: string) => string>([
 
 const emailStates = { done: "sent", failed: "failed", skipped: "not sent" };
 
-const keyOf = (part: ExecutionEvents, action: bigint) => `${part.execution} ${action}`;
+const actionKeyOf = (part: ExecutionEvents, action: bigint) => `${part.execution} ${action}`;
 
 /** The emails in these entries, and the actions that have a result or an attempt to show. */
-function actionsOf(entries: readonly TimelineEntry[]) {
+function indexActions(entries: readonly TimelineEntry[]) {
   const emails = new Map<string, Action>();
   const tried = new Set<string>();
   for (const part of entries.flatMap((entry) => entry.parts)) {
     for (const { what, number } of part.events) {
-      if (what.case === "action" && what.value.kind === "email") emails.set(keyOf(part, number), what.value);
-      if (what.case === "settled" || what.case === "attempted") tried.add(keyOf(part, what.value.action));
+      if (what.case === "action" && what.value.kind === "email") emails.set(actionKeyOf(part, number), what.value);
+      if (what.case === "settled" || what.case === "attempted") tried.add(actionKeyOf(part, what.value.action));
     }
   }
   return { emails, tried };
 }
 
-function matters(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>): boolean {
+function isSignificantEvent(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>): boolean {
   const { what, number } = event;
   // A broadcast's stages say nothing about its email: it ends as "sent" before the first attempt.
   const isJourney = broadcastOf(part.journey) === undefined;
@@ -47,7 +47,7 @@ function matters(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>
     case "seen":
       return false;
     case "action":
-      return !tried.has(keyOf(part, number));
+      return !tried.has(actionKeyOf(part, number));
     case "started":
     case "moved":
       return isJourney;
@@ -59,7 +59,7 @@ function matters(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>
 }
 
 /** Names the line about an email after its result. Other results of the same decision, such as a move, stay below it. */
-function emailLine(item: Item, email: Action, number: bigint, sent: readonly MessageRecord[]): Item {
+function emailLine(item: TimelineItem, email: Action, number: bigint, sent: readonly MessageRecord[]): TimelineItem {
   const part = item.entries[0]?.parts[0];
   const event = part?.events.find(({ what }) => what.case === "settled" && what.value.action === number);
   const result = event?.what.case === "settled" ? event.what.value.outcome?.outcome.case : undefined;
@@ -79,34 +79,36 @@ function emailLine(item: Item, email: Action, number: bigint, sent: readonly Mes
 
 export function plainItemsOf(
   entries: readonly TimelineEntry[],
-  find: Find,
+  find: JourneyLookup,
   sent: readonly MessageRecord[] = [],
-): Item[] {
-  const { emails, tried } = actionsOf(entries);
+): TimelineItem[] {
+  const { emails, tried } = indexActions(entries);
   const hasEmailLines = [...emails.keys()].some((key) => tried.has(key));
-  return itemsOf(entries, find, (event, part) => matters(event, part, tried)).flatMap((full): Item | [] => {
-    const item = { ...full, effects: full.effects.filter(({ empty }) => !empty) };
-    const cause = item.entries[0]?.cause?.cause;
-    const part = item.entries[0]?.parts[0];
-    const isSilent = item.effects.length === 0;
-    if (cause?.case === "action" && part) {
-      const email = emails.get(keyOf(part, cause.value));
-      return email ? emailLine(item, email, cause.value, sent) : item;
-    }
-    if (item.sourceKind === "server" && item.source === "identity")
-      return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
-    if (isSilent && (cause?.case === "timer" || cause?.value === "audiences")) return [];
-    if (cause?.case !== "signal") return item;
-    const { type, source, data } = cause.value;
-    if (type === ENROLLED && part && broadcastOf(part.journey) !== undefined) {
-      const hasEmail = part.events.some(({ what }) => what.case === "action");
-      return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
-    }
-    const words = source === "sojourn" ? emailSignals.get(type) : undefined;
-    if (!words) return item;
-    // The email has a line of its own.
-    if (type === "email.sent" && isSilent && hasEmailLines) return [];
-    const subject = subjectOf(data);
-    return { ...item, sourceKind: "email", title: words(subject ? `the email${subject}` : "an email") };
-  });
+  return timelineItems(entries, find, (event, part) => isSignificantEvent(event, part, tried)).flatMap(
+    (full): TimelineItem | [] => {
+      const item = { ...full, effects: full.effects.filter(({ empty }) => !empty) };
+      const cause = item.entries[0]?.cause?.cause;
+      const part = item.entries[0]?.parts[0];
+      const isSilent = item.effects.length === 0;
+      if (cause?.case === "action" && part) {
+        const email = emails.get(actionKeyOf(part, cause.value));
+        return email ? emailLine(item, email, cause.value, sent) : item;
+      }
+      if (item.sourceKind === "server" && item.source === "identity")
+        return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
+      if (isSilent && (cause?.case === "timer" || cause?.value === "audiences")) return [];
+      if (cause?.case !== "signal") return item;
+      const { type, source, data } = cause.value;
+      if (type === ENROLLED_SIGNAL && part && broadcastOf(part.journey) !== undefined) {
+        const hasEmail = part.events.some(({ what }) => what.case === "action");
+        return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
+      }
+      const words = source === "sojourn" ? emailSignals.get(type) : undefined;
+      if (!words) return item;
+      // The email has a line of its own.
+      if (type === "email.sent" && isSilent && hasEmailLines) return [];
+      const subject = subjectOf(data);
+      return { ...item, sourceKind: "email", title: words(subject ? `the email${subject}` : "an email") };
+    },
+  );
 }

@@ -1,23 +1,23 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { micros, setClock } from "../../format/times";
+import { toMicros, setClock } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { daysOf, itemsOf, sourceOf } from "./timeline";
+import { groupByDay, timelineItems, attributeSource } from "./timeline";
 import { plainItemsOf } from "./timeline-plain";
 
 beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
 
-const noon = micros(Date.UTC(2026, 11, 18, 12));
+const noon = toMicros(Date.UTC(2026, 11, 18, 12));
 const hour = 3_600_000_000n;
 const encode = (value: object) => new TextEncoder().encode(JSON.stringify(value));
 
-type Init = MessageInitShape<typeof TimelineEntrySchema>;
-type Events = NonNullable<NonNullable<Init["parts"]>[number]["events"]>;
+type EntryInit = MessageInitShape<typeof TimelineEntrySchema>;
+type Events = NonNullable<NonNullable<EntryInit["parts"]>[number]["events"]>;
 
 let index = 0n;
-function entry(hours: number, cause: NonNullable<Init["cause"]>["cause"], events: Events): TimelineEntry {
+function entry(hours: number, cause: NonNullable<EntryInit["cause"]>["cause"], events: Events): TimelineEntry {
   index += 1n;
   const at = noon + BigInt(hours) * hour;
   const parts = [{ execution: "e1", journey: "loan", events }];
@@ -26,10 +26,10 @@ function entry(hours: number, cause: NonNullable<Init["cause"]>["cause"], events
 
 const signal = (type: string, more: object = {}) =>
   ({ case: "signal", value: { type, source: "crm", ...more } }) as const;
-const none = () => undefined;
+const noJourney = () => undefined;
 
 test("a cause and its effects are one entry, the newest first", () => {
-  const [moved, started] = itemsOf(
+  const [moved, started] = timelineItems(
     [
       entry(-2, signal("web.form.submitted"), [{ what: { case: "started", value: { stage: "applied" } } }]),
       entry(-1, signal("crm.lead.updated"), [
@@ -44,7 +44,7 @@ test("a cause and its effects are one entry, the newest first", () => {
         { number: 9n, what: { case: "action", value: { kind: "email", to: "" } } },
       ]),
     ],
-    none,
+    noJourney,
   );
   expect(started).toMatchObject({ title: "web.form.submitted", source: "crm" });
   expect(moved?.effects).toMatchObject([
@@ -52,19 +52,19 @@ test("a cause and its effects are one entry, the newest first", () => {
   ]);
 });
 
-test("the attempts of an action are one line, which says how it ended", () => {
+test("an action's attempts collapse into one line with the final outcome", () => {
   const attempted = { what: { case: "attempted", value: { action: 3n, attempt: 1, error: "503" } } } as const;
   const failed = { case: "failed", value: "503" } as const;
   const settled = {
     what: { case: "settled", value: { action: 3n, attempt: 2, outcome: { outcome: failed } } },
   } as const;
-  const items = itemsOf(
+  const items = timelineItems(
     [
       entry(-3, signal("a.b"), [{ number: 3n, what: { case: "action", value: { kind: "webhook", to: "scoring" } } }]),
       entry(-2, { case: "action", value: 3n }, [attempted]),
       entry(-1, { case: "action", value: 3n }, [settled]),
     ],
-    none,
+    noJourney,
   );
   expect(items).toHaveLength(2);
   expect(items[0]).toMatchObject({ title: "Webhook to scoring", routine: false, effects: [{ tone: "bad" }] });
@@ -72,11 +72,11 @@ test("the attempts of an action are one line, which says how it ended", () => {
   expect(items[0]?.entries).toHaveLength(2);
 });
 
-test("by hand: who and why", () => {
+test("a manual change shows its actor and reason", () => {
   const by = { actor: "Kim", reason: "She called" };
-  const items = itemsOf(
+  const items = timelineItems(
     [entry(0, { case: "command", value: "hold web-1" }, [{ what: { case: "held", value: by } }])],
-    none,
+    noJourney,
   );
   expect(items[0]).toMatchObject({
     source: "Kim",
@@ -85,12 +85,12 @@ test("by hand: who and why", () => {
   });
 });
 
-test("routine is folded by day, what matters is not", () => {
+test("routine entries are folded by day, but significant ones are not", () => {
   const seen = (hours: number) =>
     entry(hours, signal("web.page.seen"), [{ what: { case: "unmatched", value: { type: "web.page.seen" } } }]);
   const moved = entry(-4, signal("x.y"), [{ what: { case: "moved", value: { from: "a", to: "b" } } }]);
-  const items = itemsOf([seen(-30), moved, seen(-3), seen(-2), seen(-1)], none);
-  const days = daysOf(items, true);
+  const items = timelineItems([seen(-30), moved, seen(-3), seen(-2), seen(-1)], noJourney);
+  const days = groupByDay(items, true);
   expect(days.map(({ runs }) => runs.map((run) => [run.folded, run.items.length]))).toEqual([
     [
       [true, 3],
@@ -98,17 +98,17 @@ test("routine is folded by day, what matters is not", () => {
     ],
     [[false, 1]],
   ]);
-  expect(daysOf(items, false)[0]?.runs).toHaveLength(4);
+  expect(groupByDay(items, false)[0]?.runs).toHaveLength(4);
 });
 
-test("which application brought an attribute", () => {
+test("an attribute is traced to the application that set it", () => {
   const entries = [
     entry(-2, signal("a.b", { source: "web", attributes: encode({ country: "NL", plan: "pro" }) }), []),
     entry(-1, signal("a.b", { attributes: encode({ country: "BE" }) }), []),
   ];
-  expect(sourceOf(entries, "country", noon - hour)).toBe("crm");
-  expect(sourceOf(entries, "plan", noon - 2n * hour)).toBe("web");
-  expect(sourceOf(entries, "plan", noon)).toBeUndefined();
+  expect(attributeSource(entries, "country", noon - hour)).toBe("crm");
+  expect(attributeSource(entries, "plan", noon - 2n * hour)).toBe("web");
+  expect(attributeSource(entries, "plan", noon)).toBeUndefined();
 });
 
 test("an imported action is skipped without a warning, and is not listed as queued", () => {
@@ -118,7 +118,7 @@ test("an imported action is skipped without a warning, and is not listed as queu
     { number: 2n, what: { case: "action", value: { kind: "email", to: "ann@example.org" } } },
     { number: 3n, what: { case: "settled", value: { action: 2n, attempt: 1, outcome } } },
   ];
-  const [item] = itemsOf([entry(0, signal("crm.viewing.booked"), events)], none);
+  const [item] = timelineItems([entry(0, signal("crm.viewing.booked"), events)], noJourney);
   expect(item?.effects).toMatchObject([
     { text: "Viewed → Booked; email to ann@example.org skipped: history import", tone: "plain" },
   ]);
@@ -126,7 +126,7 @@ test("an imported action is skipped without a warning, and is not listed as queu
 
 test("an action that could not be rendered is reported once, and keeps its name when it is retried", () => {
   const error = "customer.city has never arrived";
-  const items = itemsOf(
+  const items = timelineItems(
     [
       entry(-2, signal("web.form.submitted"), [
         { number: 4n, what: { case: "unrendered", value: { action: { kind: "email" }, error } } },
@@ -134,7 +134,7 @@ test("an action that could not be rendered is reported once, and keeps its name 
       ]),
       entry(-1, { case: "command", value: "retry" }, [{ what: { case: "retried", value: { action: 4n } } }]),
     ],
-    none,
+    noJourney,
   );
   expect(items.flatMap(({ effects }) => effects)).toMatchObject([
     { text: "email retried" },
@@ -145,14 +145,14 @@ test("an action that could not be rendered is reported once, and keeps its name 
 test("a merge names the record that was taken over, and the experiment that it credits", () => {
   const assigned = { split: "offer_test", group: "discount" };
   const customer = { name: "email", value: "ada@example.com" };
-  const [merged] = itemsOf(
+  const [merged] = timelineItems(
     [
       entry(-1, { case: "other", value: "linked email=ada@example.com" }, [
         { what: { case: "inherited", value: { customer, experiments: [assigned] } } },
         { what: { case: "credited", value: assigned } },
       ]),
     ],
-    none,
+    noJourney,
   );
   expect(merged?.effects[0]?.text.split("; ")).toEqual([
     "took over from the record of ada@example.com, in group Discount of Offer test",
@@ -162,12 +162,14 @@ test("a merge names the record that was taken over, and the experiment that it c
 
 test("a signal that restarts an inactivity timer says so", () => {
   const note = { path: "vars.stage/active/transition/0", changed: true };
-  const [item] = itemsOf([entry(0, signal("app.login"), [{ what: { case: "fact", value: note } }])], none);
+  const [item] = timelineItems([entry(0, signal("app.login"), [{ what: { case: "fact", value: note } }])], noJourney);
   expect(item?.effects.map(({ text }) => text)).toEqual(["inactivity timer restarted"]);
 });
 
 const lines = (entries: TimelineEntry[]) =>
-  plainItemsOf(entries, none).map(({ title, effects }) => [title].concat(effects.map(({ text }) => text)).join(" | "));
+  plainItemsOf(entries, noJourney).map(({ title, effects }) =>
+    [title].concat(effects.map(({ text }) => text)).join(" | "),
+  );
 
 function broadcast(outcome?: { case: "done" | "skipped"; value: string }) {
   const email = { kind: "email", to: "ann@example.org", body: encode({ template: "spring_sale" }) };
@@ -199,7 +201,7 @@ test("a broadcast is one plain line, which says sent only if the email was sent"
 test("an email's line has the subject, address and later bounce of its record", () => {
   const record = { execution: "e1", sentAt: 0n, bouncedAt: 1n, subject: "Half price", address: "new@example.org" };
   const sent = [{ ...record, sentAt: 5n, subject: "Later" }, record].map((one) => create(MessageRecordSchema, one));
-  const [item] = plainItemsOf(broadcast({ case: "done", value: "" }), none, sent);
+  const [item] = plainItemsOf(broadcast({ case: "done", value: "" }), noJourney, sent);
   expect([item?.title, item?.effects[0]?.text]).toEqual(["Email “Half price” bounced", "to new@example.org"]);
 });
 

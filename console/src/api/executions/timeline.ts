@@ -1,17 +1,17 @@
 // Builds the timeline for display: newest first, grouped by day. A cause and its effects form one item, as do all
 // attempts of an action.
 import type { Journey } from "../../document";
-import { list, many } from "../../format/numbers";
+import { formatList, pluralise } from "../../format/numbers";
 import { isProgressNote, parsePlace } from "../../document/place";
-import { placeWords } from "../../document/place-words";
+import { describePlace } from "../../document/place-words";
 import { titleOf } from "../../format/states";
-import { at as atTime, dayKey } from "../../format/times";
+import { formatTimePhrase, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";
 import { statusWord } from "./list";
 import { attributeEdit } from "../signals/signals";
-import { readJson, showPlain, valueText } from "../core/values";
+import { readJson, formatPlainValue, valueText } from "../core/values";
 import { changesIdentity, isImportSkip } from "../core/legacy";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
@@ -26,7 +26,7 @@ export interface Effect {
   empty: boolean;
 }
 
-export interface Item {
+export interface TimelineItem {
   key: string;
   at: bigint;
   /** When the event was processed, if that was noticeably later than it occurred. */
@@ -45,125 +45,128 @@ export interface Item {
   entries: TimelineEntry[];
 }
 
-export type Find = (journey: string) => Journey | undefined;
+export type JourneyLookup = (journey: string) => Journey | undefined;
 
 /** Returns a lookup from stage ID to title. */
-const stages = (journey: Journey | undefined) => (name: string) =>
+const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
   journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
 
 /** `Shop.Order.status`, from a signal of type `Shop.Order.updated`, is `status`. */
-function short(path: string, type: string): string {
+function shortFieldName(path: string, type: string): string {
   const prefix = type.slice(0, type.lastIndexOf(".") + 1);
   return prefix !== "" && path.startsWith(prefix) ? path.slice(prefix.length) : path;
 }
 
-const by = (who: { actor: string; reason: string } | undefined) =>
+const describeActor = (who: { actor: string; reason: string } | undefined) =>
   who && who.actor !== "" ? ` by ${who.actor}${who.reason === "" ? "" : `: ${who.reason}`}` : "";
 
 /** The names of actions by their number, as far as the timeline has them. */
-type Actions = Map<string, ActionLabels>;
+type ActionNames = Map<string, ActionLabels>;
 
 interface Phrase {
   text: string;
   tone: Tone;
 }
 
-interface Telling {
+interface WordingContext {
   title: (stage: string) => string;
   type: string;
   actionOf: (number: bigint) => ActionLabels;
 }
 
-const say = (text: string, tone: Tone = "plain"): Phrase => ({ text, tone });
+const toPhrase = (text: string, tone: Tone = "plain"): Phrase => ({ text, tone });
 
 /** `reached` is the title of the stage that the same decision moved to. */
-function eventWords(event: Event, { title, type, actionOf }: Telling, reached?: string): Phrase | undefined {
+function describeEvent(event: Event, { title, type, actionOf }: WordingContext, reached?: string): Phrase | undefined {
   const { what } = event;
   switch (what.case) {
     case "started":
-      return say(`started in ${title(what.value.stage)}`, "good");
+      return toPhrase(`started in ${title(what.value.stage)}`, "good");
     case "fact":
       // The server stores trigger progress as facts. Only an `idle` trigger's are marked as changed.
-      if (what.value.changed && isProgressNote(what.value.path)) return say("inactivity timer restarted");
+      if (what.value.changed && isProgressNote(what.value.path)) return toPhrase("inactivity timer restarted");
       return what.value.changed
-        ? say(`${short(what.value.path, type)} set to ${valueText(what.value.value)}`)
+        ? toPhrase(`${shortFieldName(what.value.path, type)} set to ${valueText(what.value.value)}`)
         : undefined;
     case "variable":
-      return what.value.changed ? say(`${what.value.name} set to ${valueText(what.value.value)}`) : undefined;
+      return what.value.changed ? toPhrase(`${what.value.name} set to ${valueText(what.value.value)}`) : undefined;
     case "kept":
-      return say(`saved ${what.value.name}: ${valueText(what.value.value)}`);
+      return toPhrase(`saved ${what.value.name}: ${valueText(what.value.value)}`);
     case "seen":
-      return say(`counted towards ${placeWords(what.value.place, title)}`);
+      return toPhrase(`counted towards ${describePlace(what.value.place, title)}`);
     case "migrated": {
       const { fromVersion, version, fromStage, stage } = what.value;
       const renamed = stage === fromStage ? "" : `, continuing in ${title(stage)}`;
-      return say(`version ${fromVersion} → ${version}${renamed}${by(what.value.by)}`);
+      return toPhrase(`version ${fromVersion} → ${version}${renamed}${describeActor(what.value.by)}`);
     }
     case "timerCancelled":
-      return say("reminder cancelled");
+      return toPhrase("reminder cancelled");
     case "assigned":
-      return say(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
+      return toPhrase(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
     case "goalReached":
-      return what.value.within ? say("goal reached", "good") : say("goal reached late", "warn");
+      return what.value.within ? toPhrase("goal reached", "good") : toPhrase("goal reached late", "warn");
     case "credited":
-      return say(`counted as a success for group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`, "good");
+      return toPhrase(
+        `counted as a success for group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`,
+        "good",
+      );
     case "timeRepaired":
-      return say("times from a wrong clock were corrected", "warn");
+      return toPhrase("times from a wrong clock were corrected", "warn");
     case "inherited": {
       const groups = what.value.experiments.map(({ group, split }) => `group ${titleOf(group)} of ${titleOf(split)}`);
       const from = what.value.customer?.value ?? "a merged customer";
-      return say(`took over from the record of ${from}${groups.length > 0 ? `, in ${list(groups)}` : ""}`);
+      return toPhrase(`took over from the record of ${from}${groups.length > 0 ? `, in ${formatList(groups)}` : ""}`);
     }
     case "unrendered":
-      return say(`${actionName(what.value.action)} could not be prepared: ${what.value.error}`, "bad");
+      return toPhrase(`${actionName(what.value.action)} could not be prepared: ${what.value.error}`, "bad");
     case "overdue":
-      return say("overdue", "warn");
+      return toPhrase("overdue", "warn");
     case "stalled":
-      return say("stalled", "warn");
+      return toPhrase("stalled", "warn");
     case "incident":
-      return say(`incident at ${placeWords(what.value.place, title)}: ${what.value.message}`, "bad");
+      return toPhrase(`incident at ${describePlace(what.value.place, title)}: ${what.value.message}`, "bad");
     case "incidentCleared":
-      return say(what.value.by ? `incident cleared${by(what.value.by)}` : "incident resolved", "good");
+      return toPhrase(what.value.by ? `incident cleared${describeActor(what.value.by)}` : "incident resolved", "good");
     case "held":
-      return say(`paused${by(what.value)}`, "warn");
+      return toPhrase(`paused${describeActor(what.value)}`, "warn");
     case "resumed":
-      return say(`resumed${by(what.value)}`);
+      return toPhrase(`resumed${describeActor(what.value)}`);
     case "signalWaits":
-      return say("queued until resumed", "warn");
+      return toPhrase("queued until resumed", "warn");
     case "signalTaken":
-      return say("processed after resuming");
+      return toPhrase("processed after resuming");
     case "timerWaits":
-      return say("queued until resumed", "warn");
+      return toPhrase("queued until resumed", "warn");
     case "ended": {
       const { status, outcome } = what.value;
       const as = outcome && titleOf(outcome) !== reached ? ` as ${outcome.replaceAll("_", " ")}` : "";
-      return say(
-        `${status === Status.COMPLETED ? "journey ended" : statusWord(status)}${as}${by(what.value.by)}`,
+      return toPhrase(
+        `${status === Status.COMPLETED ? "journey ended" : statusWord(status)}${as}${describeActor(what.value.by)}`,
         outcome === "converted" ? "good" : "plain",
       );
     }
     case "refused":
-      return say(`refused: ${what.value.reason}`, "bad");
+      return toPhrase(`refused: ${what.value.reason}`, "bad");
     case "retried":
-      return say(`${actionOf(what.value.action).name} retried${by(what.value.by)}`);
+      return toPhrase(`${actionOf(what.value.action).name} retried${describeActor(what.value.by)}`);
     case "claimed": {
       const { action, to } = what.value;
-      return say(to ? `${actionOf(action).name} assigned to ${to}` : `${actionOf(action).name} unassigned`);
+      return toPhrase(to ? `${actionOf(action).name} assigned to ${to}` : `${actionOf(action).name} unassigned`);
     }
     case "skipped":
-      return say(`${actionOf(what.value.action).name} skipped${by(what.value.by)}`);
+      return toPhrase(`${actionOf(what.value.action).name} skipped${describeActor(what.value.by)}`);
     case "attempted":
-      return say(`waiting: ${what.value.error} (next attempt ${atTime(what.value.next)})`, "warn");
+      return toPhrase(`waiting: ${what.value.error} (next attempt ${formatTimePhrase(what.value.next)})`, "warn");
     case "settled": {
       const outcome = what.value.outcome?.outcome;
       const { name, done, manual } = actionOf(what.value.action);
       const times = what.value.attempt > 1 ? ` on attempt ${what.value.attempt}` : "";
       if (outcome?.case === "failed")
-        return say(`${name} failed after ${many(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
+        return toPhrase(`${name} failed after ${pluralise(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
       if (outcome?.case === "skipped")
-        return say(`${name} skipped: ${outcome.value}`, isImportSkip(event) ? "quiet" : "warn");
-      if (manual && outcome?.value) return say(`${done} by ${outcome.value}`);
-      return say(`${done}${times}`, "quiet");
+        return toPhrase(`${name} skipped: ${outcome.value}`, isImportSkip(event) ? "quiet" : "warn");
+      if (manual && outcome?.value) return toPhrase(`${done} by ${outcome.value}`);
+      return toPhrase(`${done}${times}`, "quiet");
     }
     default:
       return undefined;
@@ -171,7 +174,7 @@ function eventWords(event: Event, { title, type, actionOf }: Telling, reached?: 
 }
 
 /** Joins consecutive moves into one path: Applied → Nudged → Live. */
-function moves(events: readonly Event[], title: (stage: string) => string): string | undefined {
+function joinMoves(events: readonly Event[], title: (stage: string) => string): string | undefined {
   const path: string[] = [];
   for (const { what } of events) {
     if (what.case !== "moved") continue;
@@ -181,10 +184,10 @@ function moves(events: readonly Event[], title: (stage: string) => string): stri
   return path.length > 0 ? path.join(" → ") : undefined;
 }
 
-const worst = (tones: Tone[]): Tone =>
+const worstTone = (tones: Tone[]): Tone =>
   (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
 
-function effectOf(part: ExecutionEvents, telling: Telling): Effect {
+function effectOf(part: ExecutionEvents, telling: WordingContext): Effect {
   // An action that failed permanently or could not be rendered also produces an incident and a fact. Report it only
   // once.
   const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
@@ -194,8 +197,10 @@ function effectOf(part: ExecutionEvents, telling: Telling): Effect {
       !(what.case === "fact" && what.value.path.startsWith("action.")),
   );
   const reached = part.events.flatMap(({ what }) => (what.case === "moved" ? telling.title(what.value.to) : [])).at(-1);
-  const phrases = reported.map((event) => eventWords(event, telling, reached)).filter((words) => words !== undefined);
-  const path = moves(part.events, telling.title);
+  const phrases = reported
+    .map((event) => describeEvent(event, telling, reached))
+    .filter((words) => words !== undefined);
+  const path = joinMoves(part.events, telling.title);
   // An action that is settled in the same decision was never queued.
   const isSettled = (number: bigint) =>
     part.events.some(({ what }) => what.case === "settled" && what.value.action === number);
@@ -204,13 +209,13 @@ function effectOf(part: ExecutionEvents, telling: Telling): Effect {
   );
   const words = [...(path === undefined ? [] : [path]), ...new Set(phrases.map(({ text }) => text))];
   const nothing = words.length === 0 && owed.length === 0;
-  if (owed.length > 0) words.push(list([...new Set(owed)]));
+  if (owed.length > 0) words.push(formatList([...new Set(owed)]));
   const text = nothing ? "no change" : words.join("; ");
   const tones = [
     ...phrases.map(({ tone }) => tone),
     ...(path === undefined && owed.length === 0 ? [] : (["plain"] as const)),
   ];
-  return { journey: part.journey, execution: part.execution, text, tone: worst(tones), empty: nothing };
+  return { journey: part.journey, execution: part.execution, text, tone: worstTone(tones), empty: nothing };
 }
 
 const commandWords: Record<string, string> = {
@@ -254,13 +259,17 @@ function timerTitle(place: string, journey: Journey | undefined, title: (stage: 
   if (part === "remind") return `Reminder in ${title(stage ?? "")}`;
   if (part === "repeat") return `Repeat in ${title(stage ?? "")}`;
   if (part === "deadline") return stage === undefined ? "Journey deadline" : `Deadline of ${title(stage)}`;
-  return titleOf(placeWords(place, title));
+  return titleOf(describePlace(place, title));
 }
 
-function causeOf(entry: TimelineEntry, find: Find, actions: Actions): Pick<Item, "source" | "sourceKind" | "title"> {
+function causeOf(
+  entry: TimelineEntry,
+  find: JourneyLookup,
+  actions: ActionNames,
+): Pick<TimelineItem, "source" | "sourceKind" | "title"> {
   const cause = entry.cause?.cause;
   const journey = find(entry.parts[0]?.journey ?? "");
-  const title = stages(journey);
+  const title = stageTitleLookup(journey);
   switch (cause?.case) {
     case "signal":
       return {
@@ -303,27 +312,29 @@ function attributesSet({ cause }: TimelineEntry): string | undefined {
   if (cause?.cause.case !== "signal" || cause.cause.value.type !== attributeEdit.type) return undefined;
   const attributes = readJson(cause.cause.value.attributes);
   const pairs = typeof attributes === "object" && attributes !== null ? Object.entries(attributes) : [];
-  return pairs.length > 0 ? pairs.map(([name, value]) => `${name} set to ${showPlain(value)}`).join("; ") : undefined;
+  return pairs.length > 0
+    ? pairs.map(([name, value]) => `${name} set to ${formatPlainValue(value)}`).join("; ")
+    : undefined;
 }
 
 /** The delay, in microseconds, beyond which an item also shows when it was processed, as after an import. */
-const later = 60_000_000n;
+const NOTABLE_DELAY_MICROS = 60_000_000n;
 
 /** The effects describe only the events that pass `shows`. */
-export function itemsOf(
+export function timelineItems(
   entries: readonly TimelineEntry[],
-  find: Find,
+  find: JourneyLookup,
   shows: (event: Event, part: ExecutionEvents) => boolean = () => true,
-): Item[] {
-  const actions: Actions = new Map();
+): TimelineItem[] {
+  const actions: ActionNames = new Map();
   for (const part of entries.flatMap((entry) => entry.parts)) {
     for (const { what, number } of part.events) {
       const action = what.case === "action" ? what.value : what.case === "unrendered" ? what.value.action : undefined;
       if (action) actions.set(`${part.execution} ${number}`, describeAction(action));
     }
   }
-  const items: Item[] = [];
-  const attempts = new Map<string, Item>();
+  const items: TimelineItem[] = [];
+  const attempts = new Map<string, TimelineItem>();
   for (const entry of entries) {
     const cause = causeOf(entry, find, actions);
     const type = entry.cause?.cause.case === "signal" ? entry.cause.cause.value.type : "";
@@ -331,7 +342,7 @@ export function itemsOf(
       effectOf(
         { ...part, events: part.events.filter((event) => shows(event, part)) },
         {
-          title: stages(find(part.journey)),
+          title: stageTitleLookup(find(part.journey)),
           type,
           actionOf: (number) =>
             actions.get(`${part.execution} ${number}`) ?? {
@@ -344,10 +355,10 @@ export function itemsOf(
     );
     const note = attributesSet(entry);
     const routine = note === undefined && effects.every((effect) => effect.tone === "quiet");
-    const item: Item = {
+    const item: TimelineItem = {
       key: `${entry.position?.shard} ${entry.position?.index} ${entry.decision}`,
       at: entry.occurred,
-      decidedAt: entry.at - entry.occurred > later ? entry.at : undefined,
+      decidedAt: entry.at - entry.occurred > NOTABLE_DELAY_MICROS ? entry.at : undefined,
       ...cause,
       effects,
       note,
@@ -368,23 +379,23 @@ export function itemsOf(
   return items.toReversed().toSorted((a, b) => (a.at === b.at ? 0 : a.at < b.at ? 1 : -1));
 }
 
-export interface Run {
+export interface ItemGroup {
   key: string;
   /** Whether these are routine items, collapsed into one line. */
   folded: boolean;
-  items: Item[];
+  items: TimelineItem[];
 }
 
 /** This many routine entries in a row with the same title become one line. */
-const fold = 3;
+const MIN_ENTRIES_TO_FOLD = 3;
 
 export interface Day {
   key: string;
   at: bigint;
-  runs: Run[];
+  runs: ItemGroup[];
 }
 
-export function daysOf(items: readonly Item[], folding: boolean): Day[] {
+export function groupByDay(items: readonly TimelineItem[], folding: boolean): Day[] {
   const days: Day[] = [];
   for (const item of items) {
     const key = dayKey(item.at);
@@ -399,7 +410,7 @@ export function daysOf(items: readonly Item[], folding: boolean): Day[] {
   }
   for (const day of days) {
     day.runs = day.runs.flatMap((run) =>
-      folding && run.folded && run.items.length >= fold
+      folding && run.folded && run.items.length >= MIN_ENTRIES_TO_FOLD
         ? [run]
         : run.items.map((item) => ({ key: item.key, folded: false, items: [item] })),
     );
@@ -408,7 +419,11 @@ export function daysOf(items: readonly Item[], folding: boolean): Day[] {
 }
 
 /** The source of the signal that set an attribute, if that signal is among `entries`. */
-export function sourceOf(entries: readonly TimelineEntry[], attribute: string, occurred: bigint): string | undefined {
+export function attributeSource(
+  entries: readonly TimelineEntry[],
+  attribute: string,
+  occurred: bigint,
+): string | undefined {
   for (const { cause, occurred: at } of entries) {
     if (at !== occurred || cause?.cause.case !== "signal") continue;
     const stated = readJson(cause.cause.value.attributes);

@@ -5,9 +5,13 @@ import { useEffect } from "react";
 import { stream } from "../core/client";
 import { Executions, WatchRequestSchema } from "../generated/sojourn/v1/executions_pb";
 
-const pause = 5_000;
+const RECONNECT_DELAY_MS = 5_000;
 
-async function follow(request: MessageInitShape<typeof WatchRequestSchema>, happened: () => void, signal: AbortSignal) {
+async function watchChanges(
+  request: MessageInitShape<typeof WatchRequestSchema>,
+  happened: () => void,
+  signal: AbortSignal,
+) {
   while (!signal.aborted) {
     try {
       for await (const { what } of stream(Executions.method.watch, request, signal)) {
@@ -16,7 +20,7 @@ async function follow(request: MessageInitShape<typeof WatchRequestSchema>, happ
     } catch {
       // Errors can be ignored: the page also polls, and the stream only makes updates arrive sooner.
     }
-    await new Promise((done) => setTimeout(done, pause));
+    await new Promise((done) => setTimeout(done, RECONNECT_DELAY_MS));
   }
 }
 
@@ -31,7 +35,7 @@ export function useWatch(request: MessageInitShape<typeof WatchRequestSchema> | 
       const visible = document.visibilityState === "visible";
       if (visible && !control) {
         control = new AbortController();
-        void follow(wanted, happened, control.signal);
+        void watchChanges(wanted, happened, control.signal);
       } else if (!visible) {
         control?.abort();
         control = undefined;

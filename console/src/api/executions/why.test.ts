@@ -1,19 +1,21 @@
 import { readFileSync } from "node:fs";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { type Journey, read } from "../../document";
+import { type Journey, parseJourney } from "../../document";
 import { Condition_State, ExecutionSchema, Status, Way_State, type WhyResponse, WhyResponseSchema } from "..";
-import { micros, setClock } from "../../format/times";
-import { deadlineRow, summary, wayRow } from "./why";
+import { toMicros, setClock } from "../../format/times";
+import { deadlineRow, summariseExecution, transitionRow } from "./why";
 
 beforeAll(() => setClock({ locale: "en-GB", zone: "Europe/Amsterdam" }));
 
-const today = micros(Date.UTC(2026, 11, 18, 9));
+const today = toMicros(Date.UTC(2026, 11, 18, 9));
 const day = 86_400_000_000n;
 const State = Condition_State;
 
 function journeyOf(name: string): Journey {
-  const reading = read(readFileSync(new URL(`../../../../examples/${name}/journey.yaml`, import.meta.url), "utf8"));
+  const reading = parseJourney(
+    readFileSync(new URL(`../../../../examples/${name}/journey.yaml`, import.meta.url), "utf8"),
+  );
   if (!("journey" in reading)) throw new Error("the example cannot be read");
   return reading.journey;
 }
@@ -21,21 +23,21 @@ function journeyOf(name: string): Journey {
 const loan = journeyOf("colour");
 const welcome = journeyOf("welcome");
 
-const why = (stage: string, more: MessageInitShape<typeof WhyResponseSchema>): WhyResponse =>
+const whyResponse = (stage: string, more: MessageInitShape<typeof WhyResponseSchema>): WhyResponse =>
   create(WhyResponseSchema, { ...more, execution: create(ExecutionSchema, { status: Status.ACTIVE, stage }) });
 
-test("what is waited for, and what happens if it does not come", () => {
-  const nudged = why("nudged", {
+test("the summary names the awaited signal and what happens if it does not arrive", () => {
+  const nudged = whyResponse("nudged", {
     ways: [
       { place: "stage/nudged/transition/0", to: "documents_submitted", waitsFor: ["docs.file.uploaded"] },
       { place: "stage/nudged/transition/1", to: "abandoned", opensAt: today + 6n * day },
     ],
     deadlines: [{ place: "deadline/0", to: "expired", opensAt: today + 80n * day }],
   });
-  expect(summary(nudged, loan, today)).toBe(
+  expect(summariseExecution(nudged, loan, today)).toBe(
     "Waiting for docs.file.uploaded. Otherwise, they move to “Abandoned” on Thu 24 Dec at 10:00.",
   );
-  expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
+  expect(nudged.ways.map((way) => transitionRow(way, loan))).toMatchObject([
     { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not triggered yet" },
     { number: 2, sign: "time", text: "after 11 days", to: "Abandoned", state: "" },
   ]);
@@ -44,15 +46,17 @@ test("what is waited for, and what happens if it does not come", () => {
   ]);
 });
 
-test("a condition says which part does not hold, and what never arrived", () => {
+test("a condition shows which part is false and which values are missing", () => {
   const conditions = [
     { source: 'Shop.Order.status == "paid"', state: State.UNKNOWN, missing: ["Shop.Order.status"] },
     { source: "Shop.Order.total >= 20", state: State.HOLDS, detail: "is `25`" },
   ];
-  const confirmed = why("confirmed", { ways: [{ place: "stage/confirmed/transition/0", to: "customer", conditions }] });
-  expect(summary(confirmed, welcome, today)).toBe("Waiting until Shop.Order.status is paid.");
+  const confirmed = whyResponse("confirmed", {
+    ways: [{ place: "stage/confirmed/transition/0", to: "customer", conditions }],
+  });
+  expect(summariseExecution(confirmed, welcome, today)).toBe("Waiting until Shop.Order.status is paid.");
   const [way] = confirmed.ways;
-  expect(way && wayRow(way, welcome)).toMatchObject({
+  expect(way && transitionRow(way, welcome)).toMatchObject({
     sign: "condition",
     text: "all of these conditions",
     to: "First order paid",
@@ -70,30 +74,32 @@ test("conditions joined by || are alternatives", () => {
     state: State.DOES_NOT_HOLD,
   }));
   const way = { place: "stage/confirmed/transition/0", conditions };
-  const confirmed = why("confirmed", { ways: [way] });
-  expect(summary(confirmed, welcome, today)).toBe(
+  const confirmed = whyResponse("confirmed", { ways: [way] });
+  expect(summariseExecution(confirmed, welcome, today)).toBe(
     "Waiting until Shop.Order.status is paid or Shop.Order.status is waived.",
   );
-  expect(confirmed.ways.map((one) => wayRow(one, welcome).text)).toEqual(["any of these conditions"]);
+  expect(confirmed.ways.map((one) => transitionRow(one, welcome).text)).toEqual(["any of these conditions"]);
 });
 
 test("an alternative is listed even if the signal's filter repeats it", () => {
   const source = "signal.data.n > 1";
   const conditions = [{ source }, { source }, { source, isAlternative: true }];
-  const [way] = why("a", { ways: [{ place: "stage/a/transition/0", conditions }] }).ways;
-  expect(way && wayRow(way, undefined).conditions.map((row) => row.isAlternative)).toEqual([false, true]);
+  const [way] = whyResponse("a", { ways: [{ place: "stage/a/transition/0", conditions }] }).ways;
+  expect(way && transitionRow(way, undefined).conditions.map((row) => row.isAlternative)).toEqual([false, true]);
 });
 
-test("of a pattern, what is still missing is named", () => {
+test("a partly matched pattern names its missing signals", () => {
   const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
-  const [only] = why("documents_submitted", { ways: [way] }).ways;
-  expect(only && wayRow(only, loan).state).toBe("still waiting for books.account.opened");
-  expect(summary(why("documents_submitted", { ways: [way] }), loan, today)).toBe("Waiting for books.account.opened.");
+  const [only] = whyResponse("documents_submitted", { ways: [way] }).ways;
+  expect(only && transitionRow(only, loan).state).toBe("still waiting for books.account.opened");
+  expect(summariseExecution(whyResponse("documents_submitted", { ways: [way] }), loan, today)).toBe(
+    "Waiting for books.account.opened.",
+  );
 });
 
 test("a transition's state comes from its code, or from the text of an earlier release", () => {
   const closed = "to `a`: not in this visit any more, its time ended at noon";
-  const { ways } = why("a", {
+  const { ways } = whyResponse("a", {
     ways: [
       { state: Way_State.WINDOW_CLOSED },
       { state: Way_State.DONE },
@@ -101,7 +107,7 @@ test("a transition's state comes from its code, or from the text of an earlier r
       { text: closed },
     ],
   });
-  expect(ways.map((way) => wayRow(way, undefined).state)).toEqual([
+  expect(ways.map((way) => transitionRow(way, undefined).state)).toEqual([
     "window closed",
     "done in this visit",
     "not scheduled",
@@ -109,12 +115,12 @@ test("a transition's state comes from its code, or from the text of an earlier r
   ]);
 });
 
-test("held, switched off, by hand, ended: each is named first", () => {
+test("the summary starts by saying that an execution is paused, disabled, manual or ended", () => {
   const by = { actor: "Kim", reason: "Fraud is checked." };
   const of = (
     execution: NonNullable<MessageInitShape<typeof WhyResponseSchema>["execution"]>,
     ways = [{ place: "x", text: "" }],
-  ) => summary(create(WhyResponseSchema, { execution, ways }), welcome, today);
+  ) => summariseExecution(create(WhyResponseSchema, { execution, ways }), welcome, today);
   expect(of({ status: Status.HELD, hold: by, waiting: 2 })).toBe(
     "Paused by Kim: Fraud is checked. Nothing moves until it is resumed. 2 signals are queued.",
   );
@@ -125,8 +131,8 @@ test("held, switched off, by hand, ended: each is named first", () => {
   );
 });
 
-test("without the text of the journey the fields alone make a sentence", () => {
-  const absent = why("signed_up", {
+test("the summary is built from the response alone if the journey's source is unavailable", () => {
+  const absent = whyResponse("signed_up", {
     ways: [
       {
         place: "stage/signed_up/transition/1",
@@ -136,8 +142,8 @@ test("without the text of the journey the fields alone make a sentence", () => {
       },
     ],
   });
-  expect(absent.ways.map((way) => wayRow(way, undefined))).toMatchObject([
+  expect(absent.ways.map((way) => transitionRow(way, undefined))).toMatchObject([
     { sign: "time", text: "no web.email.confirmed", to: "Nudged" },
   ]);
-  expect(summary(absent, undefined, today)).toBe("Due to move to “Nudged” today at 10:01.");
+  expect(summariseExecution(absent, undefined, today)).toBe("Due to move to “Nudged” today at 10:01.");
 });

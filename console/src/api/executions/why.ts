@@ -1,11 +1,11 @@
 // Turns a `WhyResponse` into sentences that explain why an execution is in its stage.
 import { conditionLabel } from "../../document/labels";
-import { type Journey, pathOf, within } from "../../document/model";
+import { type Journey, parseProblemPath, isWithinPath } from "../../document/model";
 import { completionOf } from "../../document/results";
-import { list } from "../../format/numbers";
+import { formatList } from "../../format/numbers";
 import { parsePlace } from "../../document/place";
 import { titleOf } from "../../format/states";
-import { at as atTime, now } from "../../format/times";
+import { formatTimePhrase, now } from "../../format/times";
 import {
   type Condition,
   Condition_State,
@@ -15,10 +15,10 @@ import {
   type WhyResponse,
 } from "../generated/sojourn/v1/executions_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { decodeWay } from "../core/legacy";
+import { decodeTransition } from "../core/legacy";
 import { statusWord } from "./list";
 
-export type Sign = "signal" | "time" | "condition" | "hand";
+export type TriggerCategory = "signal" | "time" | "condition" | "hand";
 
 export interface ConditionRow {
   source: string;
@@ -31,10 +31,10 @@ export interface ConditionRow {
   isAlternative: boolean;
 }
 
-export interface WayRow {
+export interface TransitionRow {
   key: string;
   number?: number;
-  sign: Sign;
+  sign: TriggerCategory;
   /** Describes the transition's trigger. */
   text: string;
   /** The title of the target stage, or a note that the customer stays. Empty if there is no target. */
@@ -68,17 +68,17 @@ const conditionRow = ({ source, state, missing, error, detail, isAlternative }: 
 });
 
 /** Removes duplicates: the server lists a condition once for each signal type of a transition. */
-const once = (conditions: ConditionRow[]) =>
+const withoutDuplicates = (conditions: ConditionRow[]) =>
   conditions.filter(
     (one, at) =>
       conditions.findIndex((other) => other.source === one.source && other.isAlternative === one.isAlternative) === at,
   );
 
-function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: string } {
-  const path = journey ? pathOf(way.place, journey) : [];
+function describeTrigger(way: Way, journey: Journey | undefined): { sign: TriggerCategory; text: string } {
+  const path = journey ? parseProblemPath(way.place, journey) : [];
   const written = journey?.stages
     .flatMap((stage) => stage.ways)
-    .find((one) => path.length > 0 && within(one.path, path) && within(path, one.path));
+    .find((one) => path.length > 0 && isWithinPath(one.path, path) && isWithinPath(path, one.path));
   if (written && written.trigger !== "split") {
     if (written.otherwise) return { sign: "condition", text: "otherwise" };
     const { label, text } = written.bare ?? written;
@@ -92,11 +92,11 @@ function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: str
   return way.conditions.length > 0 ? { sign: "condition", text: "" } : { sign: "hand", text: "manual" };
 }
 
-function stateOf(way: Way, sign: Sign, signals: number): string {
+function describeTransitionState(way: Way, sign: TriggerCategory, signals: number): string {
   if (way.state === Way_State.WINDOW_CLOSED) return "window closed";
   if (way.state === Way_State.DONE) return "done in this visit";
   const left = way.waitsFor.length;
-  if (sign === "signal" && left < signals) return `still waiting for ${list(way.waitsFor)}`;
+  if (sign === "signal" && left < signals) return `still waiting for ${formatList(way.waitsFor)}`;
   // The signal may have arrived in an earlier stage, failed a condition, or be queued behind a pause.
   if (sign === "signal") return "not triggered yet";
   if (sign === "time") return way.opensAt === undefined ? "not scheduled" : "";
@@ -105,20 +105,20 @@ function stateOf(way: Way, sign: Sign, signals: number): string {
 }
 
 /** Returns a lookup from stage ID to title. */
-export const titles = (journey: Journey | undefined) => (name: string) =>
+export const stageTitleLookup = (journey: Journey | undefined) => (name: string) =>
   journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
 
-export function wayRow(given: Way, journey: Journey | undefined): WayRow {
-  const way = decodeWay(given);
+export function transitionRow(given: Way, journey: Journey | undefined): TransitionRow {
+  const way = decodeTransition(given);
   const { index } = parsePlace(way.place);
-  const { sign, text } = textOf(way, journey);
-  const path = journey ? pathOf(way.place, journey) : [];
+  const { sign, text } = describeTrigger(way, journey);
+  const path = journey ? parseProblemPath(way.place, journey) : [];
   const written = journey?.stages
     .flatMap((stage) => stage.ways)
-    .find((one) => path.length > 0 && within(one.path, path));
+    .find((one) => path.length > 0 && isWithinPath(one.path, path));
   // `all` and `sequence` need each of their signals. A signal that is no longer in `waitsFor` has already arrived.
   const signals = written?.each ? written.signals.length : way.waitsFor.length;
-  const conditions = once(way.conditions.map(conditionRow));
+  const conditions = withoutDuplicates(way.conditions.map(conditionRow));
   return {
     key: way.place,
     number: index === undefined ? undefined : index + 1,
@@ -131,11 +131,11 @@ export function wayRow(given: Way, journey: Journey | undefined): WayRow {
             ? conditionLabel(conditions[0].source)
             : "condition is met"
         : text,
-    to: way.stays ? "Runs actions and stays" : way.to === "" ? "" : titles(journey)(way.to),
+    to: way.stays ? "Runs actions and stays" : way.to === "" ? "" : stageTitleLookup(journey)(way.to),
     opensAt: way.opensAt,
-    state: stateOf(way, sign, signals),
+    state: describeTransitionState(way, sign, signals),
     closed: way.state === Way_State.WINDOW_CLOSED,
-    remaining: way.waitsFor.length > 0 && way.waitsFor.length < signals ? list(way.waitsFor) : undefined,
+    remaining: way.waitsFor.length > 0 && way.waitsFor.length < signals ? formatList(way.waitsFor) : undefined,
     conditions,
   };
 }
@@ -161,7 +161,7 @@ export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow
   if (part === "remind") return { ...row, text: "reminder", does: "runs its actions", moves: false };
   if (part === "stalled_after") return { ...row, text: "stalled", does: "flagged as stalled", moves: false };
   const text = stage === undefined ? `${written?.text ?? "deadline"} overall` : (written?.text ?? "deadline");
-  if (way.to !== "") return { ...row, text, does: titles(journey)(way.to), moves: true };
+  if (way.to !== "") return { ...row, text, does: stageTitleLookup(journey)(way.to), moves: true };
   return stage === undefined
     ? { ...row, text, does: "Expired", moves: true }
     : { ...row, text, does: "flagged as overdue", moves: false };
@@ -176,13 +176,13 @@ function endedWords(execution: Execution, stage: string, when: string): string {
 }
 
 /** The task and outcome that the conditions test, if they test nothing else. */
-function outcomeOf([only, ...others]: readonly ConditionRow[] = []) {
+function testedTaskOutcome([only, ...others]: readonly ConditionRow[] = []) {
   const completion = only && others.length === 0 ? completionOf(only.source) : undefined;
   return completion && "outcome" in completion ? completion : undefined;
 }
 
 /** Describes what the stage is waiting for. Undefined if only a timer can still move the execution automatically. */
-function waitsFor(ways: readonly WayRow[]): string | undefined {
+function describeWait(ways: readonly TransitionRow[]): string | undefined {
   const signals = ways.filter((way) => way.sign === "signal" && !way.closed).map((way) => way.remaining ?? way.text);
   const conditions = ways
     .filter((way) => way.sign === "condition")
@@ -193,15 +193,15 @@ function waitsFor(ways: readonly WayRow[]): string | undefined {
     .filter((open) => open.length > 0)
     .map((open, at, all) => {
       // Several outcomes of one task name it only once.
-      const own = outcomeOf(open);
-      if (own && own.name === outcomeOf(all[at - 1])?.name) return own.outcome;
+      const own = testedTaskOutcome(open);
+      if (own && own.name === testedTaskOutcome(all[at - 1])?.name) return own.outcome;
       return open.map((condition) => conditionLabel(condition.source, true)).join(" and ");
     });
   const parts = [...new Set(signals)];
   if (parts.length > 0 && conditions.length > 0)
-    return `Waiting for ${list(parts, "or")}, or until ${list(conditions, "or")}.`;
-  if (parts.length > 0) return `Waiting for ${list(parts, "or")}.`;
-  if (conditions.length > 0) return `Waiting until ${list(conditions, "or")}.`;
+    return `Waiting for ${formatList(parts, "or")}, or until ${formatList(conditions, "or")}.`;
+  if (parts.length > 0) return `Waiting for ${formatList(parts, "or")}.`;
+  if (conditions.length > 0) return `Waiting until ${formatList(conditions, "or")}.`;
   return ways.length === 0
     ? "This stage has no transitions."
     : ways.every((way) => way.sign === "hand")
@@ -210,12 +210,12 @@ function waitsFor(ways: readonly WayRow[]): string | undefined {
 }
 
 /** Explains the execution's current state in one or two sentences. */
-export function summary(why: WhyResponse, journey: Journey | undefined, today = now()): string {
+export function summariseExecution(why: WhyResponse, journey: Journey | undefined, today = now()): string {
   const { execution } = why;
   if (!execution) return "";
-  const title = titles(journey);
+  const title = stageTitleLookup(journey);
   if (execution.endedAt !== undefined)
-    return endedWords(execution, title(execution.stage), atTime(execution.endedAt, today));
+    return endedWords(execution, title(execution.stage), formatTimePhrase(execution.endedAt, today));
   const waiting =
     execution.waiting > 0
       ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal is" : "signals are"} queued.`
@@ -228,7 +228,7 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
   if (execution.journeyState === "dropped")
     return "The journey is deactivated: signals are dropped until it is activated.";
   if (why.quota) return `Delayed until the workspace’s daily quota resets or is raised.${waiting}`;
-  const ways = why.ways.filter((way) => !way.stays).map((way) => wayRow(way, journey));
+  const ways = why.ways.filter((way) => !way.stays).map((way) => transitionRow(way, journey));
   const times = [
     ...ways
       .filter((way) => way.sign === "time" && way.opensAt !== undefined)
@@ -238,8 +238,8 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
       .map((way) => ({ at: way.opensAt ?? 0n, to: way.to && title(way.to) })),
   ].toSorted((a, b) => (a.at < b.at ? -1 : 1));
   const next = times[0];
-  const first = waitsFor(ways);
+  const first = describeWait(ways);
   if (!next) return first ?? "Waiting for a time delay.";
-  const move = `${next.to === "" ? "leave the journey" : `move to “${next.to}”`} ${atTime(next.at, today)}.`;
+  const move = `${next.to === "" ? "leave the journey" : `move to “${next.to}”`} ${formatTimePhrase(next.at, today)}.`;
   return first === undefined ? `Due to ${move}` : `${first} Otherwise, they ${move}`;
 }

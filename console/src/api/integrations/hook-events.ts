@@ -1,10 +1,10 @@
 // The events that a hook could not deliver.
-import { call, change } from "../core/client";
+import { call, callWrite } from "../core/client";
 import { HookEvents } from "../generated/sojourn/v1/hook_events_pb";
 
 export { type GetHookEventsResponse, HookEvents, type KeptHookEvent } from "../generated/sojourn/v1/hook_events_pb";
 
-export interface Replayed {
+export interface ReplayTotals {
   delivered: bigint;
   skipped: bigint;
   failed: bigint;
@@ -18,9 +18,9 @@ export interface Replayed {
 export async function replayHook(
   request: { workspace: string; name: string; dryRun?: boolean; actor?: string },
   after = 0n,
-): Promise<Replayed> {
+): Promise<ReplayTotals> {
   const [method, message] = [HookEvents.method.replay, { ...request, after }];
-  const page = await (request.dryRun ? call(method, message) : change(method, message));
+  const page = await (request.dryRun ? call(method, message) : callWrite(method, message));
   if (page.next === undefined) return page;
   const rest = await replayHook(request, page.next);
   const starts = new Map(Object.entries(rest.starts));

@@ -1,7 +1,7 @@
 // Stored secrets. Their values can be written, but never read.
 import { useRef } from "react";
-import { nameFor, type SecretDraft, type SecretSource, STORED } from "../../format/secret-draft";
-import { call, change, useRead } from "..";
+import { chooseSecretName, type SecretDraft, type SecretSource, STORED_PREFIX } from "../../format/secret-draft";
+import { call, callWrite, useRead } from "..";
 import { Secrets } from "../generated/sojourn/v1/secrets_pb";
 import { useSession } from "../access/session";
 
@@ -29,12 +29,12 @@ export function useSecrets(scope: string) {
         .secrets,
     set: (name: string, value: string, actor: string) =>
       isCluster
-        ? change(Secrets.method.setCluster, { name, value, actor })
-        : change(Secrets.method.set, { workspace: scope, name, value, actor }),
+        ? callWrite(Secrets.method.setCluster, { name, value, actor })
+        : callWrite(Secrets.method.set, { workspace: scope, name, value, actor }),
     remove: (name: string, force: boolean, actor: string) =>
       isCluster
-        ? change(Secrets.method.removeCluster, { name, force, actor })
-        : change(Secrets.method.remove, { workspace: scope, name, force, actor }),
+        ? callWrite(Secrets.method.removeCluster, { name, force, actor })
+        : callWrite(Secrets.method.remove, { workspace: scope, name, force, actor }),
   };
 }
 
@@ -55,16 +55,16 @@ export function useSecretFields(scope: string) {
     async function locate(draft: SecretDraft, purpose: string, later = false) {
       const [source, text] = [sourceOf(draft), draft.text.trim()];
       if (source === "env") return { env: text, file: "" };
-      if (source === "stored") return { env: "", file: text && STORED + text };
+      if (source === "stored") return { env: "", file: text && STORED_PREFIX + text };
       if (source !== "value") return { env: "", file: text };
-      if (text === "" && (draft.kept || !later)) return { env: "", file: draft.kept ? STORED + draft.kept : "" };
+      if (text === "" && (draft.kept || !later)) return { env: "", file: draft.kept ? STORED_PREFIX + draft.kept : "" };
       const [key, known] = [`${owner} ${purpose}`, await store.current()];
-      const name = chosen.current.get(key) ?? nameFor(owner, purpose, draft.kept, known);
+      const name = chosen.current.get(key) ?? chooseSecretName(owner, purpose, draft.kept, known);
       chosen.current.set(key, name);
       const isLive = name === draft.kept && known.some((one) => one.name === name && one.savedAt !== undefined);
       if (isLive) replacements.push([name, text]);
       else if (text !== "") await store.set(name, text, actor);
-      return { env: "", file: STORED + name };
+      return { env: "", file: STORED_PREFIX + name };
     }
 
     /** Replaces the values that are in use. This comes last, so that a refused form loses none of them. */

@@ -21,7 +21,7 @@ export const stalledJourneys = (alerts: readonly Alert[]) =>
   alerts.filter(({ kind }) => kind === AlertKind.STALLED).map(({ subject }) => subject.split("/")[0] ?? "");
 
 /** Where to look into an alert. */
-export function placeOf({ kind, subject }: Alert): Route {
+export function alertRoute({ kind, subject }: Alert): Route {
   const [group = "", name = ""] = subject.split("/");
   switch (kind) {
     case AlertKind.STALLED:

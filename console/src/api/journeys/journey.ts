@@ -1,7 +1,7 @@
 // Loads and parses published journey versions. A version never changes, so it is fetched once.
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { type Journey, type Stage, journeyFrom } from "../../document/model";
+import { type Journey, type Stage, journeyFromJson } from "../../document/model";
 import { titleOf } from "../../format/states";
 import { call } from "../core/client";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
@@ -11,12 +11,12 @@ export interface Version {
   version: number;
 }
 
-const keyOf = ({ name, version }: Version) => `${name} ${version}`;
+const versionKey = ({ name, version }: Version) => `${name} ${version}`;
 
 /** Loads up to 50 versions and returns a lookup, which yields undefined until a version has loaded. */
 export function useJourneys(workspace: string, versions: readonly Version[]): (wanted: Version) => Journey | undefined {
   const wanted = useMemo(() => {
-    const all = new Map(versions.filter(({ name }) => name !== "").map((version) => [keyOf(version), version]));
+    const all = new Map(versions.filter(({ name }) => name !== "").map((version) => [versionKey(version), version]));
     return [...all.values()].slice(0, 50);
   }, [versions]);
   const answers = useQueries({
@@ -24,14 +24,14 @@ export function useJourneys(workspace: string, versions: readonly Version[]): (w
       queryKey: ["journey text", workspace, name, version],
       queryFn: async ({ signal }: { signal: AbortSignal }) => {
         const { values } = await call(Journeys.method.get, { workspace, journey: name, version, values: true }, signal);
-        return journeyFrom(values) ?? null;
+        return journeyFromJson(values) ?? null;
       },
       staleTime: Number.POSITIVE_INFINITY,
       refetchInterval: false as const,
     })),
   });
-  const found = new Map(wanted.map((version, at) => [keyOf(version), answers[at]?.data ?? undefined]));
-  return (version) => found.get(keyOf(version));
+  const found = new Map(wanted.map((version, at) => [versionKey(version), answers[at]?.data ?? undefined]));
+  return (version) => found.get(versionKey(version));
 }
 
 export const stageOf = (journey: Journey | undefined, name: string): Stage | undefined =>

@@ -1,12 +1,12 @@
 // A migration of the customers in progress: the user's choices, their plan, and the batch that carries it out.
 import { useRef, useState } from "react";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { newId } from "../../format/ids";
 import { startBatch } from "../executions/batches";
 import { useCan } from "../access/can";
 import { call } from "../core/client";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
-import { keyOf, useAnswer } from "../core/read";
+import { queryKeyOf, useApiQuery } from "../core/read";
 
 /** The server examines as many executions as it can in this time. */
 const planDeadline = 30_000;
@@ -51,9 +51,9 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
     share,
   };
   const request = { workspace, journey, migration, text };
-  const [service, method, content] = keyOf(Journeys.method.planMigration, request);
+  const [service, method, content] = queryKeyOf(Journeys.method.planMigration, request);
   // The previous plan stays visible while a changed one loads, so that the stage map keeps its place and focus.
-  const read = useAnswer(
+  const read = useApiQuery(
     [service, method, from, content],
     async (signal) => ({ content, plan: await call(Journeys.method.planMigration, request, signal, planDeadline) }),
     { when: isOn, every: false, keep: 3 },
@@ -76,8 +76,8 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
         filter: { journeys: [journey] },
       });
     } catch (error) {
-      if (!(error instanceof Failed) || done === undefined) throw error;
-      throw new Failed({ ...error.apiError, advice: `${done} ${error.apiError.advice}` });
+      if (!(error instanceof OperationError) || done === undefined) throw error;
+      throw new OperationError({ ...error.apiError, advice: `${done} ${error.apiError.advice}` });
     }
   };
   return {

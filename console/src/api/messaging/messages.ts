@@ -4,8 +4,8 @@ import { titleOf } from "../../format/states";
 import { call } from "../core/client";
 import { Customers } from "../generated/sojourn/v1/customers_pb";
 import { type MessageRecord, MessageStatus } from "../generated/sojourn/v1/message_events_pb";
-import { collect } from "../core/pages";
-import { useAnswer } from "../core/read";
+import { collectPages } from "../core/pages";
+import { useApiQuery } from "../core/read";
 
 export { type MessageRecord, MessageStatus };
 
@@ -17,7 +17,7 @@ export interface MessageQuery {
 }
 
 export const listMessages = (query: MessageQuery, most: number, from = "", signal?: AbortSignal, size = most) =>
-  collect<MessageRecord>(
+  collectPages<MessageRecord>(
     most,
     async (pageToken) => {
       const request = { ...query, pageToken, pageSize: Math.min(1_000, size) };
@@ -32,7 +32,7 @@ export const statusTitle = (status: MessageStatus) =>
 
 /** The page that starts at the token `from`. */
 export const useMessages = (query: MessageQuery, from: string, pageSize: number, every: number | false) =>
-  useAnswer(
+  useApiQuery(
     ["messages", JSON.stringify(query), from],
     async (signal) => {
       const { items, next: token } = await listMessages(query, pageSize, from, signal);
@@ -46,7 +46,7 @@ export const useMessages = (query: MessageQuery, from: string, pageSize: number,
 
 /** A customer's latest sent messages, which complete the lines of their timeline. */
 export const useSentMessages = (workspace: string, customer?: Identifier) =>
-  useAnswer(
+  useApiQuery(
     ["sent messages", workspace, customer?.name, customer?.value],
     (signal) => listMessages({ workspace, customer, only: MessageStatus.SENT }, 1_000, "", signal),
     { when: customer !== undefined, every: 10_000 },

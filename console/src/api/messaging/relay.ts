@@ -11,7 +11,7 @@ export interface RelaySummary {
   failure?: { since: bigint; error: string };
 }
 
-export function relayOf({ nodes }: ClusterStatus): RelaySummary | undefined {
+export function summariseRelay({ nodes }: ClusterStatus): RelaySummary | undefined {
   const relays = nodes.flatMap(({ relay }) => relay ?? []);
   if (relays.length === 0) return undefined;
   const sum = (key: "sent" | "bounced" | "waiting") => relays.reduce((total, relay) => total + relay[key], 0n);

@@ -11,14 +11,15 @@ export {
 } from "../generated/sojourn/v1/suppressions_pb";
 
 /** `key` identifies the reason in URLs and files. */
-export const reasons = [
+export const suppressionReasons = [
   { reason: SuppressionReason.UNSUBSCRIBED, key: "unsubscribed", label: "Unsubscribed" },
   { reason: SuppressionReason.HARD_BOUNCE, key: "hard_bounce", label: "Hard bounce" },
   { reason: SuppressionReason.COMPLAINT, key: "complaint", label: "Spam complaint" },
   { reason: SuppressionReason.MANUAL, key: "manual", label: "Blocked manually" },
 ] as const;
 
-export const describeReason = (reason: SuppressionReason) => reasons.find((one) => one.reason === reason) ?? reasons[3];
+export const describeReason = (reason: SuppressionReason) =>
+  suppressionReasons.find((one) => one.reason === reason) ?? suppressionReasons[3];
 
 export const describeEntry = ({ reason, topic }: { reason: SuppressionReason; topic: string }) =>
   topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;

@@ -1,10 +1,10 @@
 // The signal catalogue: the types, fields and attributes that a workspace has received.
 import { type ListSignalTypesResponse, SignalCatalogue } from "../generated/sojourn/v1/catalogue_pb";
-import { type Read, useRead } from "../core/read";
+import { type ReadState, useRead } from "../core/read";
 
 export * from "../generated/sojourn/v1/catalogue_pb";
 
-export const useCatalogue = (workspace: string, every = 15_000): Read<ListSignalTypesResponse> =>
+export const useCatalogue = (workspace: string, every = 15_000): ReadState<ListSignalTypesResponse> =>
   useRead(SignalCatalogue.method.listTypes, { workspace }, { every });
 
 /** A field as an expression names it: `customer.plan`, `signal.data["Due date"]`. */

@@ -3,7 +3,7 @@ import { useMemo } from "react";
 import type { Journey } from "../../document/model";
 import { titledJourney, withTitles } from "../../document/signal-titles";
 import { call } from "../core/client";
-import { useAnswer } from "../core/read";
+import { useApiQuery } from "../core/read";
 
 /** Returns a JSON string, so that unchanged titles compare equal and the canvas does not render again. */
 async function readTitles(workspace: string, signal: AbortSignal) {
@@ -14,7 +14,7 @@ async function readTitles(workspace: string, signal: AbortSignal) {
 }
 
 function useTitlesByType(workspace: string) {
-  const { data = "[]" } = useAnswer(["signal titles", workspace], (signal) => readTitles(workspace, signal), {
+  const { data = "[]" } = useApiQuery(["signal titles", workspace], (signal) => readTitles(workspace, signal), {
     every: 60_000,
   });
   return useMemo(() => new Map(JSON.parse(data) as [string, string][]), [data]);

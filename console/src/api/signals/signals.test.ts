@@ -1,21 +1,21 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { NoMatchSampleSchema, UnmatchedSignalSchema } from "../generated/sojourn/v1/signals_pb";
-import { byType, meant } from "./signals";
+import { countByType, suggestSignalType } from "./signals";
 
-test("a misspelled type is recognised, a known or a foreign one is not", () => {
+test("a correction is suggested for a misspelt signal type, but not for a known or unrelated one", () => {
   const named = ["web.signup", "web.email.confirmed", "crm.lead.lost"];
-  expect(meant("web.sigup", named)).toBe("web.signup");
-  expect(meant("Web.signup", named)).toBe("web.signup");
-  expect(meant("web.signup", named)).toBeUndefined();
-  expect(meant("desk.ticket.closed", named)).toBeUndefined();
+  expect(suggestSignalType("web.sigup", named)).toBe("web.signup");
+  expect(suggestSignalType("Web.signup", named)).toBe("web.signup");
+  expect(suggestSignalType("web.signup", named)).toBeUndefined();
+  expect(suggestSignalType("desk.ticket.closed", named)).toBeUndefined();
 });
 
 test("signals are counted by type, with the stages where they moved nothing", () => {
   const one = (type: string, stage: string, at: bigint) =>
     create(UnmatchedSignalSchema, { type, stage, at, journey: "loan", source: "crm" });
   const nobody = [create(NoMatchSampleSchema, { signal: { type: "a", source: "crm" }, at: 9n })];
-  const rows = byType(
+  const rows = countByType(
     [one("a", "applied", 1n), one("b", "applied", 5n), one("b", "live", 4n), one("b", "live", 3n)],
     nobody,
   );

@@ -19,7 +19,7 @@ export interface TypeRow {
 }
 
 /** By type and source, the most frequent first. */
-export function byType(unmatched: readonly UnmatchedSignal[], nobody: readonly NoMatchSample[]): TypeRow[] {
+export function countByType(unmatched: readonly UnmatchedSignal[], nobody: readonly NoMatchSample[]): TypeRow[] {
   const rows = new Map<string, TypeRow>();
   const rowOf = (type: string, source: string, alone: boolean) => {
     const key = `${type}\n${source}\n${alone}`;
@@ -44,7 +44,7 @@ export function byType(unmatched: readonly UnmatchedSignal[], nobody: readonly N
 }
 
 /** The edit distance between two strings. */
-function distance(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i];
@@ -58,11 +58,11 @@ function distance(a: string, b: string): number {
 }
 
 /** Suggests the type in `named` of which `type` is probably a misspelling. */
-export function meant(type: string, named: readonly string[]): string | undefined {
+export function suggestSignalType(type: string, named: readonly string[]): string | undefined {
   if (named.includes(type)) return undefined;
   const small = type.toLowerCase();
   const near = named
-    .map((name) => ({ name, away: distance(small, name.toLowerCase()) }))
+    .map((name) => ({ name, away: editDistance(small, name.toLowerCase()) }))
     .toSorted((a, b) => a.away - b.away)[0];
   return near && near.away <= Math.max(1, Math.floor(type.length / 6)) ? near.name : undefined;
 }

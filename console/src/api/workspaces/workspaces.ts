@@ -17,7 +17,7 @@ export async function zoneForNewJourney(workspace: string): Promise<string | und
   return zone === "" || zone === "UTC" ? undefined : zone;
 }
 
-export const titleOf = ({ title, name }: Pick<Workspace, "title" | "name">) => title || name;
+export const workspaceDisplayName = ({ title, name }: Pick<Workspace, "title" | "name">) => title || name;
 
 /** Each quota's key in requests, its name in usage reports, and what happens when it is reached. */
 export const QUOTAS = [

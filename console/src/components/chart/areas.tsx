@@ -1,22 +1,22 @@
 // Shaded lines over time, with a readout of every series at the pointer.
 import { type PointerEvent, useState } from "react";
-import { type ChartProps, height, isPartial, Plot, scaleOf, space, useWidth } from "./axes";
+import { type ChartProps, height, isPartial, Plot, scaleOf, margins, useWidth } from "./axes";
 import style from "./areas.module.css";
 import shared from "./chart.module.css";
 import { segments } from "./lines";
 
 /** `colours` has one CSS colour for each series. */
-export function Areas({ colours, ...chart }: Omit<ChartProps, "href"> & { colours: readonly string[] }) {
+export function AreaChart({ colours, ...chart }: Omit<ChartProps, "href"> & { colours: readonly string[] }) {
   const { places, series, words } = chart;
   const [frame, width] = useWidth();
   const [hovered, setHovered] = useState<number>();
   const end = width - 24;
   const scale = scaleOf(series);
   const last = places.length - 1;
-  const x = (at: number) => space.left + (end - space.left) * (last < 1 ? 0.5 : at / last);
+  const x = (at: number) => margins.left + (end - margins.left) * (last < 1 ? 0.5 : at / last);
   const point = ({ clientX, currentTarget }: PointerEvent) => {
     const left = currentTarget.querySelector("svg")?.getBoundingClientRect().left ?? 0;
-    const at = Math.round((last * (clientX - left - space.left)) / (end - space.left));
+    const at = Math.round((last * (clientX - left - margins.left)) / (end - margins.left));
     setHovered(Math.max(0, Math.min(last, at)));
   };
   // A single value has no line, so its point is always shown.
@@ -30,7 +30,13 @@ export function Areas({ colours, ...chart }: Omit<ChartProps, "href"> & { colour
     >
       <Plot chart={chart} width={width} end={end} x={x} scale={scale}>
         {hovered !== undefined && (
-          <line className={style.cursor} x1={x(hovered)} x2={x(hovered)} y1={space.top} y2={height - space.bottom} />
+          <line
+            className={style.cursor}
+            x1={x(hovered)}
+            x2={x(hovered)}
+            y1={margins.top}
+            y2={height - margins.bottom}
+          />
         )}
         {series.map(({ name, values }, index) => {
           const points = values.map((value, at) => `${x(at)},${scale.y(value ?? 0)}`);
@@ -58,7 +64,7 @@ export function Areas({ colours, ...chart }: Omit<ChartProps, "href"> & { colour
           </b>
           {series.map(({ name, values }, index) => (
             <span key={name}>
-              <Key colour={colours[index]}>{name}</Key> {words(values[hovered] ?? 0)}
+              <LegendKey colour={colours[index]}>{name}</LegendKey> {words(values[hovered] ?? 0)}
             </span>
           ))}
         </div>
@@ -68,7 +74,7 @@ export function Areas({ colours, ...chart }: Omit<ChartProps, "href"> & { colour
 }
 
 /** The name of a series, after a dot in its colour. */
-export const Key = ({ colour, children }: { colour: string | undefined; children: string }) => (
+export const LegendKey = ({ colour, children }: { colour: string | undefined; children: string }) => (
   <span className={style.key}>
     <span style={{ background: colour }} />
     {children}

@@ -1,6 +1,6 @@
 // What line and bar charts share: their props, their axes, and links from marks to records.
 import { type ReactNode, useLayoutEffect, useRef, useState } from "react";
-import { Link, needsOf, type Route, usePermissions } from "../../routing";
+import { Link, requiredPermission, type Route, usePermissions } from "../../routing";
 import style from "./chart.module.css";
 
 export interface Series {
@@ -30,7 +30,7 @@ export interface ChartProps {
 }
 
 export const height = 280;
-export const space = { top: 12, bottom: 28, left: 64 };
+export const margins = { top: 12, bottom: 28, left: 64 };
 
 export const colourOf = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
 
@@ -53,7 +53,8 @@ export function scaleOf(series: readonly Series[]) {
   const steps = ticks(series.flatMap(({ values }) => values.map((value) => value ?? 0)));
   const low = steps[0] ?? 0;
   const range = (steps.at(-1) ?? 0) - low || 1;
-  const y = (value: number) => height - space.bottom - ((height - space.top - space.bottom) * (value - low)) / range;
+  const y = (value: number) =>
+    height - margins.bottom - ((height - margins.top - margins.bottom) * (value - low)) / range;
   return { steps, y };
 }
 
@@ -83,14 +84,14 @@ interface PlotProps {
 export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
   const { places, words, label, href } = chart;
   const labelWidth = 16 + 7 * Math.max(0, ...places.map((place) => place.length));
-  const every = Math.max(1, Math.ceil((places.length * labelWidth) / Math.max(1, end - space.left)));
+  const every = Math.max(1, Math.ceil((places.length * labelWidth) / Math.max(1, end - margins.left)));
   const fits = (at: number) => at % every === 0 && x(at) + labelWidth / 2 - 8 <= width;
   return (
     <svg width={width} height={height} role={href ? "group" : "img"} aria-label={label}>
       {scale.steps.map((step) => (
         <g key={step} className={style.step}>
-          <line x1={space.left} x2={end} y1={scale.y(step)} y2={scale.y(step)} />
-          <text x={space.left - 8} y={scale.y(step) + 4} textAnchor="end">
+          <line x1={margins.left} x2={end} y1={scale.y(step)} y2={scale.y(step)} />
+          <text x={margins.left - 8} y={scale.y(step) + 4} textAnchor="end">
             {chart.tick?.(step) ?? words(step)}
           </text>
         </g>
@@ -121,7 +122,7 @@ export function Mark({ chart, of, at, children }: { chart: ChartProps; of: numbe
     </g>
   );
   const to = chart.href?.(of, at);
-  return to && can(needsOf(to)) ? (
+  return to && can(requiredPermission(to)) ? (
     <Link to={to} tabIndex={-1} aria-label={text}>
       {mark}
     </Link>

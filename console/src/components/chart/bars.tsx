@@ -1,15 +1,15 @@
 // Vertical bars over time. Several series stand side by side, because their values need not add up.
-import { type ChartProps, colourOf, Legend, Mark, Plot, scaleOf, space, useWidth } from "./axes";
+import { type ChartProps, colourOf, Legend, Mark, Plot, scaleOf, margins, useWidth } from "./axes";
 import style from "./chart.module.css";
 
-export function Bars(chart: ChartProps) {
+export function BarChart(chart: ChartProps) {
   const { places, series } = chart;
   const [frame, width] = useWidth();
   const end = width - 12;
   const scale = scaleOf(series);
-  const slot = (end - space.left) / Math.max(1, places.length);
+  const slot = (end - margins.left) / Math.max(1, places.length);
   const bar = Math.min(48, (slot * 0.8) / Math.max(1, series.length));
-  const x = (at: number) => space.left + slot * (at + 0.5);
+  const x = (at: number) => margins.left + slot * (at + 0.5);
   return (
     <div ref={frame} className={style.frame}>
       <Plot chart={chart} width={width} end={end} x={x} scale={scale}>

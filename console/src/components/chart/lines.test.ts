@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ticks } from "./axes";
-import { segments, spread } from "./lines";
+import { segments, spreadLabels } from "./lines";
 
 test("an axis has round steps from 0 to above the highest value", () => {
   expect(ticks([87])).toEqual([0, 50, 100]);
@@ -15,8 +15,8 @@ test("a line has gaps at missing values, and is dashed up to an incomplete perio
   expect(segments(["a", "b", null, "c", "d"], (at) => at === 4)).toEqual(["MaLb", "McLd"]);
 });
 
-test("names at one height are moved apart", () => {
-  expect(spread([100, 30, 101], 16, 200)).toEqual([100, 30, 116]);
-  expect(spread([100, 30, 101], 16, 110)).toEqual([94, 30, 110]);
-  expect(spread([], 16, 200)).toEqual([]);
+test("labels at the same height are moved apart", () => {
+  expect(spreadLabels([100, 30, 101], 16, 200)).toEqual([100, 30, 116]);
+  expect(spreadLabels([100, 30, 101], 16, 110)).toEqual([94, 30, 110]);
+  expect(spreadLabels([], 16, 200)).toEqual([]);
 });

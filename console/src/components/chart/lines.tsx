@@ -1,11 +1,11 @@
 // Lines over time, with their names at their ends.
-import { type ChartProps, colourOf, height, isPartial, Legend, Mark, Plot, scaleOf, space, useWidth } from "./axes";
+import { type ChartProps, colourOf, height, isPartial, Legend, Mark, Plot, scaleOf, margins, useWidth } from "./axes";
 import style from "./chart.module.css";
 
 export type { Series } from "./axes";
 
 /** Spreads the y positions of labels at least `apart` from each other, keeping their order. None exceeds `most`. */
-export function spread(heights: readonly number[], apart: number, most: number): number[] {
+export function spreadLabels(heights: readonly number[], apart: number, most: number): number[] {
   const order = heights.map((_, index) => index).toSorted((a, b) => (heights[a] ?? 0) - (heights[b] ?? 0));
   const moved = [...heights];
   let last = Number.NEGATIVE_INFINITY;
@@ -25,17 +25,17 @@ export function segments(points: readonly (string | null)[], partial: (at: numbe
   return paths;
 }
 
-export function Lines(chart: ChartProps) {
+export function LineChart(chart: ChartProps) {
   const { places, series } = chart;
   const [frame, width] = useWidth();
   const longest = Math.max(0, ...series.map(({ name }) => name.length));
   const isNarrow = width < 640;
   const end = width - (isNarrow ? 12 : Math.min(190, 28 + 7 * longest));
   const scale = scaleOf(series);
-  const x = (at: number) => space.left + (end - space.left) * (places.length < 2 ? 0.5 : at / (places.length - 1));
-  const radius = (end - space.left) / places.length < 8 ? 1.5 : 3;
+  const x = (at: number) => margins.left + (end - margins.left) * (places.length < 2 ? 0.5 : at / (places.length - 1));
+  const radius = (end - margins.left) / places.length < 8 ? 1.5 : 3;
   const ends = series.map(({ values }) => scale.y(values.findLast((value) => value !== null) ?? 0));
-  const texts = spread(ends, 16, height - space.bottom);
+  const texts = spreadLabels(ends, 16, height - margins.bottom);
   return (
     <div ref={frame} className={style.frame}>
       <Plot chart={chart} width={width} end={end} x={x} scale={scale}>

@@ -21,7 +21,7 @@ export interface InputProps extends Omit<ComponentProps<"input">, "value" | "onC
   suggestions?: readonly string[];
 }
 
-const PAUSE = 400;
+const COMMIT_DELAY_MS = 400;
 
 export function Input({ value, commit, validate, whole, code, rows, suggestions, className, ...others }: InputProps) {
   const id = useId();
@@ -65,7 +65,7 @@ export function Input({ value, commit, validate, whole, code, rows, suggestions,
       setDraft(typed);
       setError(undefined);
       clearTimeout(timer.current);
-      if (!whole) timer.current = setTimeout(() => latestSave.current(typed), PAUSE);
+      if (!whole) timer.current = setTimeout(() => latestSave.current(typed), COMMIT_DELAY_MS);
     },
     onBlur: done,
     onKeyDown: (event: KeyboardEvent) => {
@@ -133,7 +133,7 @@ interface AmountProps {
   initialUnit?: Unit;
 }
 
-export function Amount({ control, label, text, commit, initialUnit = "d" }: AmountProps) {
+export function DurationInput({ control, label, text, commit, initialUnit = "d" }: AmountProps) {
   // A blank duration has no unit in the document.
   const [blankUnit, setBlankUnit] = useState<string>(initialUnit);
   const duration = parseDuration(text);

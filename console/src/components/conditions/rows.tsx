@@ -2,7 +2,7 @@
 import {
   type Condition,
   type Group,
-  type History,
+  type HistoryCondition,
   type Operator,
   type Row,
   emailVerbs,
@@ -15,7 +15,7 @@ import {
 } from "../../document/condition";
 import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
 import { isDateOperator, isDay } from "../../document/date-tests";
-import { type FieldType, editRow, fits } from "../../document/field-types";
+import { type FieldType, editRow, operatorFitsType } from "../../document/field-types";
 import {
   type Comparison,
   type Measure,
@@ -26,9 +26,9 @@ import {
 } from "../../document/measure";
 import { checkSignal } from "../../document/signal-type";
 import { Button, IconButton } from "../button";
-import { Check } from "../field";
+import { Checkbox } from "../field";
 import { Icon } from "../icon";
-import { Amount, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
+import { DurationInput, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import style from "./rows.module.css";
 
 /** What a bare field name refers to: a property of the signal, or an attribute of the customer. */
@@ -56,7 +56,7 @@ export interface Vocabulary {
   timeless?: boolean;
 }
 
-interface Editing<T> {
+interface RowEditorProps<T> {
   item: T;
   subject: Subject;
   known: Vocabulary;
@@ -67,7 +67,7 @@ const expression = (source: string): Condition => ({ kind: "expression", source 
 const checkNumber = (value: string) =>
   value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
 
-interface FieldInputProps extends Omit<Editing<string>, "change"> {
+interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
   label: string;
   commit: (field: string) => void;
 }
@@ -103,7 +103,7 @@ interface ValueProps {
 }
 
 /** Splits a list field's sample value into items. The sample may be truncated JSON, so it cannot simply be parsed. */
-const itemsOf = (example: string) =>
+const sampleListItems = (example: string) =>
   example.startsWith("[") ? [...new Set(example.match(/(?<=[[,]")[^"\\]+(?="[,\]])/g))] : [example];
 
 function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) {
@@ -113,7 +113,7 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
     case "none":
       return null;
     case "duration":
-      return <Amount control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
+      return <DurationInput control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
     case "day":
       return (
         <Input
@@ -129,7 +129,7 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
         <Input
           {...input}
           placeholder={operand === "list" ? "A, B, C" : "Value"}
-          suggestions={examples?.flatMap(itemsOf)}
+          suggestions={examples?.flatMap(sampleListItems)}
           validate={(text) => (/^(["']).*\1$/.test(text) ? "Enter the value without quotes." : undefined)}
         />
       );
@@ -137,16 +137,16 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
 }
 
 const allOperators = Object.keys(operators) as Operator[];
-const timeless = allOperators.filter((one) => !isDateOperator(one) || operandOf(one) === "day");
+const timeIndependentOperators = allOperators.filter((one) => !isDateOperator(one) || operandOf(one) === "day");
 
-function RowFields({ item: row, subject, known, change }: Editing<Row>) {
+function RowFields({ item: row, subject, known, change }: RowEditorProps<Row>) {
   const type = known.typeOf(row.field);
-  const offered = known.timeless ? timeless : allOperators;
+  const offered = known.timeless ? timeIndependentOperators : allOperators;
   const update = (parts: Partial<Row>, join?: boolean) =>
     change(editRow(row, parts, known.typeOf(parts.field ?? row.field), offered), join);
   const options = (fitting: boolean) =>
     allOperators
-      .filter((one) => (offered.includes(one) || one === row.operator) && fits(one, type) === fitting)
+      .filter((one) => (offered.includes(one) || one === row.operator) && operatorFitsType(one, type) === fitting)
       .map((one) => (
         <option key={one} value={one}>
           {operators[one]}
@@ -174,7 +174,7 @@ function RowFields({ item: row, subject, known, change }: Editing<Row>) {
       <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
       {!known.measures && !type && isAmbiguous(row) && (
         <div className={style.whole}>
-          <Check
+          <Checkbox
             label="This field holds text"
             hint="Its type is not known yet."
             checked={row.asText}
@@ -214,8 +214,9 @@ const SignalInput = ({ label, known, ...input }: SignalInputProps) => (
   />
 );
 
-function HistoryFields({ item, known, change }: Editing<History>) {
-  const update = (parts: Partial<History>, join?: boolean) => change({ ...item, ...parts, source: undefined }, join);
+function HistoryFields({ item, known, change }: RowEditorProps<HistoryCondition>) {
+  const update = (parts: Partial<HistoryCondition>, join?: boolean) =>
+    change({ ...item, ...parts, source: undefined }, join);
   return (
     <>
       <SignalInput label="Earlier signal" known={known} value={item.signal} commit={(signal) => update({ signal })} />
@@ -229,7 +230,7 @@ function HistoryFields({ item, known, change }: Editing<History>) {
         ]}
         choose={(next) => update({ happened: next === "true" })}
       />
-      <Amount
+      <DurationInput
         control={{ "aria-label": "In the last", placeholder: "Ever" }}
         label="In the last"
         text={item.within}
@@ -244,8 +245,9 @@ const emailOptions = [...emailVerbs].flatMap(([signal, [did = "", didNot = ""]])
   [`!${signal}`, didNot] as const,
 ]);
 
-function EmailFields({ item, known, change }: Editing<History>) {
-  const update = (parts: Partial<History>, join?: boolean) => change({ ...item, ...parts, source: undefined }, join);
+function EmailFields({ item, known, change }: RowEditorProps<HistoryCondition>) {
+  const update = (parts: Partial<HistoryCondition>, join?: boolean) =>
+    change({ ...item, ...parts, source: undefined }, join);
   return (
     <>
       <Select
@@ -262,7 +264,7 @@ function EmailFields({ item, known, change }: Editing<History>) {
         choose={(email) => update({ email })}
       />
       {item.within !== "" && <span className={style.word}>in the last</span>}
-      <Amount
+      <DurationInput
         control={{ "aria-label": "In the last", placeholder: "Ever" }}
         label="In the last"
         text={item.within}
@@ -272,7 +274,7 @@ function EmailFields({ item, known, change }: Editing<History>) {
   );
 }
 
-function MeasureFields({ item, known, change }: Editing<Measure>) {
+function MeasureFields({ item, known, change }: RowEditorProps<Measure>) {
   const update = (parts: Partial<Measure>, join?: boolean) =>
     change(expression(printMeasure({ ...item, ...parts })), join);
   const ofSignal = {
@@ -305,7 +307,7 @@ function MeasureFields({ item, known, change }: Editing<Measure>) {
         <SignalInput label="Signal" known={known} value={item.signal} commit={(signal) => update({ signal })} />
       </div>
       <span className={style.word}>in the last</span>
-      <Amount
+      <DurationInput
         control={{ "aria-label": "In the last" }}
         label="In the last"
         text={item.within}
@@ -337,7 +339,7 @@ function MeasureFields({ item, known, change }: Editing<Measure>) {
 }
 
 /** A part of the condition that `parseCondition` has no row for. */
-function ExpressionFields({ item: source, ...editing }: Editing<string>) {
+function ExpressionFields({ item: source, ...editing }: RowEditorProps<string>) {
   const { known, change } = editing;
   const measure = known.measures && parseMeasure(source);
   if (measure) return <MeasureFields {...editing} item={measure} />;
@@ -370,7 +372,7 @@ function ExpressionFields({ item: source, ...editing }: Editing<string>) {
   );
 }
 
-interface GroupProps extends Editing<Group> {
+interface GroupProps extends RowEditorProps<Group> {
   nested?: boolean;
   /** The word for a row in the label of the Add button. */
   noun?: string;

@@ -1,14 +1,14 @@
 // Draws all arrows in one SVG behind the cards.
 import { memo } from "react";
 import style from "./drawing.module.css";
-import { type Card, type Graph, type Row, WIDTH, inlet } from "./graph";
+import { type Card, type Graph, type Row, CARD_WIDTH, arrowEntryPoint } from "./graph";
 import type { Layout, Point } from "./layout";
-import type { Chosen, Route } from "./types";
+import type { DiagramSelection, TestRoute } from "./types";
 
-const CORNER = 6;
+const CORNER_RADIUS = 6;
 
 /** An SVG path through the points, with rounded corners. */
-export function line(corners: readonly Point[]): string {
+export function roundedPath(corners: readonly Point[]): string {
   const [first, ...rest] = corners;
   if (!first) return "";
   let path = `M${first.x} ${first.y}`;
@@ -23,7 +23,7 @@ export function line(corners: readonly Point[]): string {
       Math.hypot(corner.x - before.x, corner.y - before.y),
       Math.hypot(next.x - corner.x, next.y - corner.y),
     ];
-    const cut = Math.min(CORNER, into / 2, out / 2);
+    const cut = Math.min(CORNER_RADIUS, into / 2, out / 2);
     const towards = (to: Point, length: number) =>
       `${corner.x + ((to.x - corner.x) * cut) / (length || 1)} ${corner.y + ((to.y - corner.y) * cut) / (length || 1)}`;
     path += `L${towards(before, into)}Q${corner.x} ${corner.y} ${towards(next, out)}`;
@@ -32,13 +32,13 @@ export function line(corners: readonly Point[]): string {
 }
 
 /** A direct curve, for an arrow that the layout has not routed yet. */
-function direct(from: Point, to: Point, vertical: boolean): string {
+function directCurve(from: Point, to: Point, vertical: boolean): string {
   const reach = Math.max(40, Math.abs(to.x - from.x) / 2);
   const approach = vertical ? `${to.x} ${to.y - reach}` : `${to.x - reach} ${to.y}`;
   return `M${from.x} ${from.y}C${from.x + reach} ${from.y} ${approach} ${to.x} ${to.y}`;
 }
 
-interface Drawn {
+interface ArrowShape {
   id: string;
   path: string;
   tip: Point;
@@ -53,19 +53,19 @@ interface Drawn {
 interface ArrowsProps {
   graph: Graph;
   layout: Layout;
-  chosen?: Chosen;
+  chosen?: DiagramSelection;
   /** Highlighted in place of the selection's arrows. */
-  route?: Route;
+  route?: TestRoute;
   /** Stroke widths by arrow ID. Without them, the main path is drawn slightly wider. */
   widths?: ReadonlyMap<string, number>;
   /** The temporary card and position of a selected end stage that normally has no card. */
   guest?: { card: Card; at: Point };
 }
 
-function drawn({ graph, layout, chosen, route, widths, guest }: ArrowsProps): Drawn[] {
+function arrowShapes({ graph, layout, chosen, route, widths, guest }: ArrowsProps): ArrowShape[] {
   const cards = new Map(graph.cards.map((card) => [card.stage.name, card]));
-  const list: Drawn[] = [];
-  const inletOf = ({ x, y }: Point) => ({ x: x + inlet(layout).x, y: y + inlet(layout).y });
+  const list: ArrowShape[] = [];
+  const inletOf = ({ x, y }: Point) => ({ x: x + arrowEntryPoint(layout).x, y: y + arrowEntryPoint(layout).y });
   const add = (
     id: string,
     source: Card,
@@ -78,7 +78,9 @@ function drawn({ graph, layout, chosen, route, widths, guest }: ArrowsProps): Dr
   ) => {
     const from = layout.cards.get(source.stage.name);
     if (!from) return;
-    const path = corners ? line(corners) : direct({ x: from.x + WIDTH, y: from.y + y }, target, layout.vertical);
+    const path = corners
+      ? roundedPath(corners)
+      : directCurve({ x: from.x + CARD_WIDTH, y: from.y + y }, target, layout.vertical);
     const start = layout.vertical && source.rows.length > 1 ? corners?.[0] : undefined;
     list.push({
       label: start && { x: start.x, y: start.y + 13, number: way.number },
@@ -115,7 +117,7 @@ function drawn({ graph, layout, chosen, route, widths, guest }: ArrowsProps): Dr
 }
 
 /** Marks a stage in which customers start: a dot and an arrow to its title. */
-function Begin({ at }: { at: Point }) {
+function StartMarker({ at }: { at: Point }) {
   const y = at.y + 14;
   return (
     <g className={style.arrow}>
@@ -130,9 +132,9 @@ export const Arrows = memo((props: ArrowsProps) => (
   <svg className={`${style.arrows} ${props.widths ? style.flows : ""}`} width={1} height={1}>
     {props.graph.starts.map((name) => {
       const at = props.layout.cards.get(name);
-      return at && <Begin key={name} at={at} />;
+      return at && <StartMarker key={name} at={at} />;
     })}
-    {drawn(props).map(({ id, path, tip, lit, width, guest, label }) => {
+    {arrowShapes(props).map(({ id, path, tip, lit, width, guest, label }) => {
       const size = 4 + Math.min(5, width);
       return (
         <g key={id} className={[style.arrow, lit && style.lit, guest && style.guest].filter(Boolean).join(" ")}>

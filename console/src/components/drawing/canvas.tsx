@@ -2,31 +2,31 @@ import { ReactFlow, ReactFlowProvider, ViewportPortal, useReactFlow, useViewport
 import "@xyflow/react/dist/base.css";
 import { type KeyboardEvent, type ReactNode, useEffect, useEffectEvent, useId, useMemo, useRef, useState } from "react";
 import type { Stage } from "../../document";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { Icon } from "../icon";
-import { Waiting } from "../text";
+import { LoadingSkeleton } from "../text";
 import { Arrows } from "./arrows";
-import { Acts, CardView } from "./card";
+import { CardCallbacksContext, CardView } from "./card";
 import style from "./drawing.module.css";
-import { ROW, WIDTH, graphOf } from "./graph";
+import { ROW_HEIGHT, CARD_WIDTH, graphOf } from "./graph";
 import { type Layout, MARGIN, type Pane } from "./layout";
 import { Minimap } from "./map";
-import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
-import type { Chosen, DrawingProps, Figures } from "./types";
-import { countsOf, useCardHandlers, useCards } from "./use-cards";
+import { panDistance, SingleTabStop, usePane, useScrollThrough, type ZoomCommand, ZoomButtons } from "./pane";
+import type { DiagramSelection, DrawingProps, DiagramMetrics } from "./types";
+import { transitionCounts, useCardHandlers, useCards } from "./use-cards";
 import { useLayout } from "./use-layout";
-import { first, whole } from "./viewport";
-import { step } from "./walk";
+import { initialViewport, fitAllViewport } from "./viewport";
+import { moveSelection } from "./walk";
 import { actionWords, triggers } from "./words";
 
-/** Below this zoom, cards show only their titles, and below `FAR` only their numbers. */
-const READABLE = 0.6;
-const FAR = 0.3;
-const types = { card: CardView };
+/** Below this zoom, cards show only their titles, and below `MIN_TITLE_ZOOM` only their numbers. */
+const MIN_DETAIL_ZOOM = 0.6;
+const MIN_TITLE_ZOOM = 0.3;
+const nodeTypes = { card: CardView };
 
-function Level({ children }: { children: ReactNode }) {
+function ZoomLevel({ children }: { children: ReactNode }) {
   const level = useViewportStore(({ transform: [, , zoom] }) =>
-    zoom < FAR ? "far" : zoom < READABLE ? "middle" : "near",
+    zoom < MIN_TITLE_ZOOM ? "far" : zoom < MIN_DETAIL_ZOOM ? "middle" : "near",
   );
   const moving = useViewportStore(({ paneDragging }) => paneDragging);
   return (
@@ -36,9 +36,9 @@ function Level({ children }: { children: ReactNode }) {
   );
 }
 
-type CanvasProps = DrawingProps & { choose: (chosen: Chosen | undefined) => void };
+type CanvasProps = DrawingProps & { choose: (chosen: DiagramSelection | undefined) => void };
 
-function Inner(props: CanvasProps) {
+function CanvasContent(props: CanvasProps) {
   const { journey, show, figures, counted = false, selected, choose, onOpen, route, edits, old } = props;
   const flow = useReactFlow();
   const frame = useRef<HTMLDivElement>(null);
@@ -58,7 +58,7 @@ function Inner(props: CanvasProps) {
   // Resizing the pane restores the initial view, until the user pans or zooms.
   const moved = useRef(false);
   const initialView = useEffectEvent((laid: Layout, size: Pane) =>
-    first(graph, laid, size, selected?.stage ?? followed),
+    initialViewport(graph, laid, size, selected?.stage ?? followed),
   );
   useEffect(() => {
     if (!moved.current && layout && pane) void flow.setViewport(initialView(layout, pane));
@@ -71,7 +71,7 @@ function Inner(props: CanvasProps) {
     if (show !== "flow" || !figures) return undefined;
     const counts = graph.arrows.map((a) => {
       const stage = journey.stages.find((s) => s.name === a.from);
-      return [a.id, (stage && countsOf(stage, figures).get(a.way.number)) ?? 0] as const;
+      return [a.id, (stage && transitionCounts(stage, figures).get(a.way.number)) ?? 0] as const;
     });
     const most = Math.max(1, ...counts.map(([, count]) => count));
     return new Map(counts.map(([arrow, count]) => [arrow, 1 + (8 * count) / most]));
@@ -83,8 +83,8 @@ function Inner(props: CanvasProps) {
     const card = graph.cards.find((c) => c.stage.name === name);
     if (!at || !card || !pane) return;
     const { x, y, zoom } = flow.getViewport();
-    const dx = into(at.x * zoom + x, WIDTH * zoom, pane.width, MARGIN);
-    const dy = into(at.y * zoom + y, card.height * zoom, pane.height, MARGIN);
+    const dx = panDistance(at.x * zoom + x, CARD_WIDTH * zoom, pane.width, MARGIN);
+    const dy = panDistance(at.y * zoom + y, card.height * zoom, pane.height, MARGIN);
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
   };
 
@@ -102,9 +102,9 @@ function Inner(props: CanvasProps) {
     if (followed !== undefined) follow(followed);
   }, [followed]);
 
-  const zoom = (how: Zoom) => {
+  const zoom = (how: ZoomCommand) => {
     moved.current = true;
-    if (how === "all" && layout && pane) void flow.setViewport(whole(layout, pane), { duration: 200 });
+    if (how === "all" && layout && pane) void flow.setViewport(fitAllViewport(layout, pane), { duration: 200 });
     else if (how === "full") void flow.zoomTo(1, { duration: 200 });
     else void (how === "in" ? flow.zoomIn({ duration: 120 }) : flow.zoomOut({ duration: 120 }));
   };
@@ -126,7 +126,7 @@ function Inner(props: CanvasProps) {
     else if (event.key === "Enter" && selected) onOpen?.(selected);
     else if (event.key === "Escape" && selected) choose(undefined);
     else {
-      const next = step(journey, selected, event.key, event.shiftKey, trail.current);
+      const next = moveSelection(journey, selected, event.key, event.shiftKey, trail.current);
       if (!next || (event.key.length === 1 && !event.key.startsWith("Arrow"))) return;
       if (!/^(?:Arrow|Home|End)/.test(event.key)) return;
       if (selected && next.stage !== selected.stage) trail.current = [...trail.current.slice(-50), selected.stage];
@@ -160,7 +160,7 @@ function Inner(props: CanvasProps) {
         onKeyDown={onKeyDown}
       >
         {journey.stages.map((stage, index) => (
-          <SpokenStage
+          <StageAnnouncement
             key={`${index} ${stage.name}`}
             id={`${id}-${stage.name}`}
             stage={stage}
@@ -170,14 +170,14 @@ function Inner(props: CanvasProps) {
           />
         ))}
       </div>
-      <Acts value={acts}>
-        <Level>
+      <CardCallbacksContext value={acts}>
+        <ZoomLevel>
           <div className={style.seen} aria-hidden="true">
             {layout && pane ? (
               <ReactFlow
-                defaultViewport={first(graph, layout, pane, selected?.stage ?? followed)}
+                defaultViewport={initialViewport(graph, layout, pane, selected?.stage ?? followed)}
                 nodes={nodes}
-                nodeTypes={types}
+                nodeTypes={nodeTypes}
                 nodesDraggable={false}
                 nodesConnectable={edits !== undefined}
                 nodesFocusable={false}
@@ -205,29 +205,29 @@ function Inner(props: CanvasProps) {
                   setDrawing(false);
                   if (!edits || !fromNode || !fromHandle || (toNode && !isValid)) return;
                   // Treat a very short drag as a click, which creates no transition.
-                  if (!toNode && (!from || !to || Math.hypot(to.x - from.x, to.y - from.y) < ROW * 2)) return;
+                  if (!toNode && (!from || !to || Math.hypot(to.x - from.x, to.y - from.y) < ROW_HEIGHT * 2)) return;
                   const way = fromHandle.id === "new" ? undefined : Number(fromHandle.id);
                   edits.connect({ stage: fromNode.id, ...(way === undefined ? {} : { way }) }, toNode?.id);
                 }}
               >
-                <OneStop />
+                <SingleTabStop />
                 <ViewportPortal>
                   <Arrows graph={graph} layout={layout} chosen={selected} route={route} widths={widths} guest={guest} />
                 </ViewportPortal>
               </ReactFlow>
             ) : (
-              <Waiting />
+              <LoadingSkeleton />
             )}{" "}
           </div>
-        </Level>
-      </Acts>
+        </ZoomLevel>
+      </CardCallbacksContext>
       {layout && <Minimap cards={boxes} size={layout} onMove={() => (moved.current = true)} />}
       <ZoomButtons zoom={zoom} />
     </div>
   );
 }
 
-function SpokenStage({
+function StageAnnouncement({
   id,
   stage,
   journeyStages,
@@ -237,13 +237,13 @@ function SpokenStage({
   id: string;
   stage: Stage;
   journeyStages: readonly Stage[];
-  figures?: Figures;
-  selected?: Chosen;
+  figures?: DiagramMetrics;
+  selected?: DiagramSelection;
 }) {
   const own = figures?.stages.get(stage.name);
-  const here = own?.here === undefined ? "" : `, ${number(own.here)} in stage`;
+  const here = own?.here === undefined ? "" : `, ${formatNumber(own.here)} in stage`;
   const title = (name: string) => journeyStages.find((s) => s.name === name)?.title ?? name;
-  const counts = countsOf(stage, figures);
+  const counts = transitionCounts(stage, figures);
   return (
     <>
       <div
@@ -264,7 +264,7 @@ function SpokenStage({
           aria-level={2}
           aria-selected={selected?.stage === stage.name && selected.way === way.number}
         >
-          {`${way.number}, ${triggers[way.trigger].word}: ${way.label}, ${way.stays ? "stay" : `to ${title(way.to)}`}${counts.has(way.number) ? `, ${number(counts.get(way.number) ?? 0)} moved` : ""}`}
+          {`${way.number}, ${triggers[way.trigger].word}: ${way.label}, ${way.stays ? "stay" : `to ${title(way.to)}`}${counts.has(way.number) ? `, ${formatNumber(counts.get(way.number) ?? 0)} moved` : ""}`}
         </div>
       ))}
     </>
@@ -272,7 +272,7 @@ function SpokenStage({
 }
 
 /** Lists the end stages, with the number of customers who reached each. */
-function Ends({ journey, figures, selected, choose, route }: CanvasProps) {
+function EndStageList({ journey, figures, selected, choose, route }: CanvasProps) {
   const ends = journey.stages.filter((s) => s.end !== undefined);
   if (ends.length === 0) return null;
   return (
@@ -292,7 +292,7 @@ function Ends({ journey, figures, selected, choose, route }: CanvasProps) {
           >
             <Icon name={stage.end === "converted" ? "check" : "stop"} size={12} />
             {stage.title}
-            {count !== undefined && <b>{number(count)}</b>}
+            {count !== undefined && <b>{formatNumber(count)}</b>}
           </button>
         );
       })}
@@ -304,9 +304,9 @@ export function Canvas(props: CanvasProps) {
   return (
     <>
       <ReactFlowProvider>
-        <Inner {...props} />
+        <CanvasContent {...props} />
       </ReactFlowProvider>
-      <Ends {...props} />
+      <EndStageList {...props} />
     </>
   );
 }

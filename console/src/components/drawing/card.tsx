@@ -3,17 +3,17 @@ import { Handle, type Node, type NodeProps, Position, useUpdateNodeInternals } f
 import { type CSSProperties, createContext, memo, useContext, useEffect } from "react";
 import type { Action, Path } from "../../document";
 import type { ActionKind } from "../../document/actions";
-import { compact, number, percent } from "../../format/numbers";
+import { formatCompact, formatNumber, formatPercent } from "../../format/numbers";
 import { Icon, type IconName } from "../icon";
 import counting from "./counts.module.css";
 import style from "./drawing.module.css";
-import { type Card, type Row, ROW, WIDTH, actionHeight, isMessage, wraps } from "./graph";
-import type { Chosen, Mark, MessageCounts, Show, StageFigures } from "./types";
-import { actionWords, countNames, days, triggers } from "./words";
+import { type Card, type Row, ROW_HEIGHT, CARD_WIDTH, actionHeight, isMessage, labelWraps } from "./graph";
+import type { DiagramSelection, ProblemMarker, MessageCounts, DisplayedMetric, StageMetrics } from "./types";
+import { actionWords, countNames, formatShortDuration, triggers } from "./words";
 
 export interface CardData extends Record<string, unknown> {
   card: Card;
-  figures?: StageFigures;
+  figures?: StageMetrics;
   /** The stage is new: the journey has metrics, but none for this stage. */
   fresh: boolean;
   /** The second line of a card without metrics. */
@@ -23,8 +23,8 @@ export interface CardData extends Record<string, unknown> {
   counts: ReadonlyMap<number, number>;
   /** The relative size of the displayed metric, from 0 to 1. */
   heat: number;
-  show: Show;
-  marks: readonly Mark[];
+  show: DisplayedMetric;
+  marks: readonly ProblemMarker[];
   chosen: boolean;
   /** The number of the selected transition. */
   way?: number;
@@ -37,15 +37,19 @@ export interface CardData extends Record<string, unknown> {
 
 export type CardNode = Node<CardData, "card">;
 
-interface CardActs {
-  choose: (chosen: Chosen) => void;
-  open: (chosen: Chosen) => void;
+interface CardCallbacks {
+  choose: (chosen: DiagramSelection) => void;
+  open: (chosen: DiagramSelection) => void;
   reveal?: (path: Path) => void;
   edits: boolean;
 }
 
 /** Callbacks are passed by context, so that new metrics don't re-render every card. */
-export const Acts = createContext<CardActs>({ choose: () => undefined, open: () => undefined, edits: false });
+export const CardCallbacksContext = createContext<CardCallbacks>({
+  choose: () => undefined,
+  open: () => undefined,
+  edits: false,
+});
 
 export const actionIcons: Record<ActionKind, IconName> = {
   email: "email",
@@ -60,26 +64,26 @@ export const actionIcons: Record<ActionKind, IconName> = {
   log: "executions",
 };
 
-function second({ card, figures, fresh, show, role }: CardData): string {
+function subtitleText({ card, figures, fresh, show, role }: CardData): string {
   const { stage } = card;
   if (stage.end !== undefined) return `Outcome: ${stage.end.replaceAll("_", " ")}`;
   if (stage.split !== undefined) return `Split: ${stage.split.replaceAll("_", " ")}`;
   if (fresh) return "New stage";
   if (!figures) return role;
-  if (show === "time" && figures.here !== undefined) return `${number(figures.here)} in stage`;
+  if (show === "time" && figures.here !== undefined) return `${formatNumber(figures.here)} in stage`;
   if (figures.median === undefined) return "No exits yet";
-  return `Median ${days(figures.median)}${figures.p90 === undefined ? "" : ` · 90% within ${days(figures.p90)}`}`;
+  return `Median ${formatShortDuration(figures.median)}${figures.p90 === undefined ? "" : ` · 90% within ${formatShortDuration(figures.p90)}`}`;
 }
 
-function figure({ card, figures, show }: CardData): string | undefined {
+function metricText({ card, figures, show }: CardData): string | undefined {
   if (!figures) return undefined;
   const waits = card.stage.end === undefined && card.stage.split === undefined;
-  if (show === "time" && waits) return figures.median === undefined ? "–" : days(figures.median);
+  if (show === "time" && waits) return figures.median === undefined ? "–" : formatShortDuration(figures.median);
   const count = waits ? figures.here : (figures.entered ?? figures.here);
-  return count === undefined ? undefined : number(count);
+  return count === undefined ? undefined : formatNumber(count);
 }
 
-function Sign({ marks }: { marks: readonly Mark[] }) {
+function ProblemBadge({ marks }: { marks: readonly ProblemMarker[] }) {
   const worst = marks.find((m) => !m.warning) ?? marks[0];
   if (!worst) return null;
   return (
@@ -89,9 +93,9 @@ function Sign({ marks }: { marks: readonly Mark[] }) {
   );
 }
 
-function WayRow({ row, data }: { row: Row; data: CardData }) {
+function TransitionRow({ row, data }: { row: Row; data: CardData }) {
   const { way, flag } = row;
-  const { choose, open, edits } = useContext(Acts);
+  const { choose, open, edits } = useContext(CardCallbacksContext);
   const stage = data.card.stage.name;
   const count = data.counts.get(way.number);
   const total = data.figures?.entered;
@@ -117,16 +121,16 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
         <Icon name={triggers[way.trigger].icon} size={12} />
       </span>
       <span className={style.order}>{way.number}</span>
-      <span className={row.height > ROW ? style.twoLines : style.words}>{way.label}</span>
-      <Sign marks={data.marks.filter((m) => m.way === way.number)} />
+      <span className={row.height > ROW_HEIGHT ? style.twoLines : style.words}>{way.label}</span>
+      <ProblemBadge marks={data.marks.filter((m) => m.way === way.number)} />
       {flag && (
         <span className={style.flag} data-kind={flag.kind}>
           {flag.title}
         </span>
       )}
       {count !== undefined && (
-        <span className={style.count} title={total ? `${percent(count, total)} of entries` : undefined}>
-          {number(count)}
+        <span className={style.count} title={total ? `${formatPercent(count, total)} of entries` : undefined}>
+          {formatNumber(count)}
         </span>
       )}
       {edits && <Handle type="source" id={String(way.number)} position={Position.Right} className={style.handle} />}
@@ -141,7 +145,7 @@ function Counts({ kind, counts }: { kind: string; counts: MessageCounts | undefi
         const count = counts?.[name];
         return (
           <span key={name} data-count={name} data-any={Boolean(count)}>
-            <b>{count === undefined ? "–" : count < 100_000 ? number(count) : compact(count)}</b> {name}
+            <b>{count === undefined ? "–" : count < 100_000 ? formatNumber(count) : formatCompact(count)}</b> {name}
           </span>
         );
       })}
@@ -158,7 +162,7 @@ function ActionRow({
   counted: boolean;
   counts: MessageCounts | undefined;
 }) {
-  const { reveal } = useContext(Acts);
+  const { reveal } = useContext(CardCallbacksContext);
   return (
     // For the pointer only: keyboard users reach actions through the side panel.
     // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
@@ -174,14 +178,14 @@ function ActionRow({
       }}
     >
       <Icon name={actionIcons[action.kind]} size={13} />
-      <span className={wraps(action) ? style.twoLines : style.words}>{action.label}</span>
+      <span className={labelWraps(action) ? style.twoLines : style.words}>{action.label}</span>
       {action.timing !== undefined && <span className={`${style.words} ${style.timing}`}>{action.timing}</span>}
       {counted && isMessage(action) && <Counts kind={action.kind} counts={counts} />}
     </div>
   );
 }
 
-const figureKeys = ["here", "entered", "median", "p90", "overdue", "stalled"] as const;
+const metricKeys = ["here", "entered", "median", "p90", "overdue", "stalled"] as const;
 
 /**
  * Compares cards by value. Metrics are refetched every few seconds but rarely change, so most renders can be skipped.
@@ -199,7 +203,7 @@ function sameCard({ data: a }: NodeProps<CardNode>, { data: b }: NodeProps<CardN
     a.href === b.href &&
     a.visitor === b.visitor &&
     a.taken?.join() === b.taken?.join() &&
-    figureKeys.every((key) => a.figures?.[key] === b.figures?.[key]) &&
+    metricKeys.every((key) => a.figures?.[key] === b.figures?.[key]) &&
     (a.figures === undefined) === (b.figures === undefined) &&
     a.counts.size === b.counts.size &&
     [...a.counts].every(([way, count]) => b.counts.get(way) === count) &&
@@ -210,21 +214,21 @@ function sameCard({ data: a }: NodeProps<CardNode>, { data: b }: NodeProps<CardN
 
 export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
   const { card, chosen, marks, href, heat } = data;
-  const { edits } = useContext(Acts);
+  const { edits } = useContext(CardCallbacksContext);
   // An edit can add or move handles without resizing the card.
   const measureHandles = useUpdateNodeInternals();
   useEffect(() => {
     if (edits) measureHandles(id);
     // oxlint-disable-next-line react/exhaustive-effect-dependencies
   }, [card, edits, id, measureHandles]);
-  const value = figure(data);
+  const value = metricText(data);
   const end = card.stage.end;
   const warnings =
     end !== undefined
       ? []
       : [
-          data.figures?.overdue ? `${number(data.figures.overdue)} overdue` : "",
-          data.figures?.stalled ? `${number(data.figures.stalled)} stalled` : "",
+          data.figures?.overdue ? `${formatNumber(data.figures.overdue)} overdue` : "",
+          data.figures?.stalled ? `${formatNumber(data.figures.stalled)} stalled` : "",
         ].filter(Boolean);
   return (
     <div
@@ -236,7 +240,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
       ]
         .filter(Boolean)
         .join(" ")}
-      style={{ width: WIDTH, height: card.height, "--heat": heat } as CSSProperties}
+      style={{ width: CARD_WIDTH, height: card.height, "--heat": heat } as CSSProperties}
       title={card.stage.title}
       data-stage={card.stage.name}
       data-visited={data.taken && true}
@@ -244,7 +248,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
       {data.visitor !== undefined && <span className={style.visitor}>{data.visitor}</span>}
       <div className={style.head}>
         <span className={style.title}>{card.stage.title}</span>
-        <Sign marks={marks.filter((m) => m.way === undefined)} />
+        <ProblemBadge marks={marks.filter((m) => m.way === undefined)} />
         {value !== undefined &&
           (href && card.stage.split === undefined ? (
             <a className={style.figure} href={href} tabIndex={-1} onClick={(event) => event.stopPropagation()}>
@@ -259,7 +263,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
           {warnings.length > 0 && data.show === "customers" ? (
             <span className={style.warn}>{warnings.join(" · ")}</span>
           ) : (
-            second(data)
+            subtitleText(data)
           )}
         </span>
       </div>
@@ -283,7 +287,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
       {card.rows.length > 0 && (
         <div className={style.rows}>
           {card.rows.map((row) => (
-            <WayRow key={row.way.number} row={row} data={data} />
+            <TransitionRow key={row.way.number} row={row} data={data} />
           ))}
         </div>
       )}

@@ -1,6 +1,6 @@
-import type { Action, Stage, Way } from "../../document";
+import type { Action, Stage, Transition } from "../../document";
 import { actionKey } from "../../document/actions";
-import type { Figures, MessageCounts } from "./types";
+import type { DiagramMetrics, MessageCounts } from "./types";
 import { printPlace } from "../../document/place";
 
 /** The fields of the `Journeys.Report` response that the diagram uses. */
@@ -30,7 +30,7 @@ interface Report {
 }
 
 /** In an edited journey, actions may have moved, so they are recognised by what they send. */
-function countsOf(
+function messageCountLookup(
   { messages = [] }: Report,
   edited: boolean,
   stage: string,
@@ -59,7 +59,7 @@ function countsOf(
 /** `STATUS_EXITED` in the API. */
 const EXITED = 4;
 
-function exitsOf({ outcomes = [] }: Report) {
+function countExits({ outcomes = [] }: Report) {
   const counts = new Map<string, number>();
   for (const { status, outcome, count } of outcomes) {
     if (status === EXITED) counts.set(outcome, (counts.get(outcome) ?? 0) + Number(count));
@@ -68,10 +68,10 @@ function exitsOf({ outcomes = [] }: Report) {
 }
 
 /** Converts a report to diagram metrics. Set `edited` for a draft, whose transitions may differ from those counted. */
-export const figuresOf = (report: Report, edited = false): Figures => ({
-  messages: (stage, action) => countsOf(report, edited, stage, action),
+export const diagramMetrics = (report: Report, edited = false): DiagramMetrics => ({
+  messages: (stage, action) => messageCountLookup(report, edited, stage, action),
   entered: new Map(edited ? [] : report.entryCaps?.map(({ place, taken }) => [place, taken])),
-  exited: exitsOf(report),
+  exited: countExits(report),
   stages: new Map(
     report.stages.map(({ stage, here, entered, completed, medianSeconds, p90Seconds, overdue, stalled, ...other }) => [
       stage,
@@ -101,7 +101,11 @@ export const figuresOf = (report: Report, edited = false): Figures => ({
  * How many customers took a transition. Undefined if none did, or if several transitions share its target and were not
  * counted separately.
  */
-export function took(stage: Stage, way: Way, figures: Figures | undefined): number | undefined {
+export function transitionCount(
+  stage: Stage,
+  way: Transition,
+  figures: DiagramMetrics | undefined,
+): number | undefined {
   const flow = figures?.flows.find(({ from, to }) => from === stage.name && to === way.to);
   if (!flow) return undefined;
   const last = way.path.at(-1);

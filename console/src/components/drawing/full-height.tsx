@@ -2,7 +2,7 @@
 import { type ReactNode, useLayoutEffect, useRef } from "react";
 
 const MIN_HEIGHT = 420;
-const BELOW = 24;
+const BOTTOM_MARGIN = 24;
 
 export function FullHeight({ className, children }: { className?: string; children: ReactNode }) {
   const box = useRef<HTMLDivElement>(null);
@@ -12,7 +12,7 @@ export function FullHeight({ className, children }: { className?: string; childr
     let frame = 0;
     const resize = () => {
       const above = Math.round(element.getBoundingClientRect().top + window.scrollY);
-      element.style.height = `max(${MIN_HEIGHT}px, 100dvh - ${above + BELOW}px)`;
+      element.style.height = `max(${MIN_HEIGHT}px, 100dvh - ${above + BOTTOM_MARGIN}px)`;
     };
     resize();
     // Content above may load later. Resizing within the observer's callback would be reported as a loop.

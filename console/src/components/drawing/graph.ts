@@ -1,27 +1,27 @@
 // Turns a journey into cards and arrows. Their sizes are computed here, so that the DOM need not be measured.
-import { type Action, type Journey, type Stage, type Way, startsOf } from "../../document/model";
+import { type Action, type Journey, type Stage, type Transition, startStages } from "../../document/model";
 
-export const WIDTH = 288;
-export const HEAD = 52;
-export const ROW = 24;
+export const CARD_WIDTH = 288;
+export const HEADER_HEIGHT = 52;
+export const ROW_HEIGHT = 24;
 /** The height of an extra line, for a wrapped label or an action's timing. */
-const LINE = 16;
+const EXTRA_LINE_HEIGHT = 16;
 /** About how many characters fit on a line of an action, and of a transition beside its number and count. */
-const ACTION_LENGTH = 40;
-const WAY_LENGTH = 32;
+const ACTION_LINE_CHARS = 40;
+const TRANSITION_LINE_CHARS = 32;
 /** The height of the counts below a message. */
-const COUNTS = 38;
+const COUNTS_HEIGHT = 38;
 /** The most action rows on a card. Actions that don't fit are summarised as a count. */
-const MOST_ACTIONS = 6;
+const MAX_ACTION_ROWS = 6;
 export const END_HEIGHT = 52;
 /**
  * An end stage with more incoming transitions gets no card, unless it has actions or is an entry stage. The
  * transitions' rows name it instead.
  */
-const MOST_WAYS_IN = 3;
+const MAX_INCOMING_TRANSITIONS = 3;
 
 export interface Row {
-  way: Way;
+  way: Transition;
   /** The middle of the row, from the top of the card. */
   y: number;
   height: number;
@@ -43,7 +43,7 @@ export interface Arrow {
   id: string;
   from: string;
   to: string;
-  way: Way;
+  way: Transition;
   /** Whether this is its stage's first arrow in source order, which the layout tries to keep straight. */
   main: boolean;
 }
@@ -62,22 +62,22 @@ export interface Graph {
 
 export const isMessage = ({ kind }: Action) => kind === "email" || kind === "webhook" || kind === "call";
 
-export const wraps = ({ label }: Action) => label.length > ACTION_LENGTH;
+export const labelWraps = ({ label }: Action) => label.length > ACTION_LINE_CHARS;
 
 export const actionHeight = (action: Action, counted: boolean) =>
-  ROW +
-  (wraps(action) ? LINE : 0) +
-  (action.timing === undefined ? 0 : LINE) +
-  (counted && isMessage(action) ? COUNTS : 0);
+  ROW_HEIGHT +
+  (labelWraps(action) ? EXTRA_LINE_HEIGHT : 0) +
+  (action.timing === undefined ? 0 : EXTRA_LINE_HEIGHT) +
+  (counted && isMessage(action) ? COUNTS_HEIGHT : 0);
 
 /** A card without transitions. */
 export function bareCard(stage: Stage, counted = false): Card {
-  const actions = stage.actions.slice(0, stage.actions.length > MOST_ACTIONS ? MOST_ACTIONS - 1 : undefined);
+  const actions = stage.actions.slice(0, stage.actions.length > MAX_ACTION_ROWS ? MAX_ACTION_ROWS - 1 : undefined);
   const list = actions.reduce(
     (sum, action) => sum + actionHeight(action, counted),
-    actions.length < stage.actions.length ? ROW : 0,
+    actions.length < stage.actions.length ? ROW_HEIGHT : 0,
   );
-  return { stage, actions, counted, rows: [], height: list === 0 ? END_HEIGHT : HEAD + list + 3 };
+  return { stage, actions, counted, rows: [], height: list === 0 ? END_HEIGHT : HEADER_HEIGHT + list + 3 };
 }
 
 /** `editing`: an end stage that nothing leads to yet gets a card, so that a transition can be dragged to it. */
@@ -88,14 +88,14 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
   for (const stage of stages.values()) {
     for (const { to } of stage.ways) if (to !== stage.name) waysIn.set(to, (waysIn.get(to) ?? 0) + 1);
   }
-  const starts = startsOf(journey);
+  const starts = startStages(journey);
   const asCard = ({ name, end, actions }: Stage) => {
     const count = waysIn.get(name) ?? 0;
     return (
       end === undefined ||
       starts.includes(name) ||
       actions.length > 0 ||
-      ((editing || count > 0) && count <= MOST_WAYS_IN)
+      ((editing || count > 0) && count <= MAX_INCOMING_TRANSITIONS)
     );
   };
   const cards: Card[] = [];
@@ -104,16 +104,17 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
     if (!asCard(stage)) continue;
     const rows: Row[] = [];
     const bare = bareCard(stage, counted);
-    let y = bare.actions.length === 0 ? HEAD : bare.height - 2;
+    let y = bare.actions.length === 0 ? HEADER_HEIGHT : bare.height - 2;
     for (const way of stage.ways) {
       const target = stages.get(way.to);
-      const row: Row = { way, y, height: ROW };
+      const row: Row = { way, y, height: ROW_HEIGHT };
       if (way.stays) row.flag = { title: "stay", kind: "stay" };
       else if (!target) row.flag = { title: way.to || "not set", kind: "missing" };
       else if (target === stage) row.flag = { title: "restart", kind: "again" };
       else if (!asCard(target)) row.flag = { title: target.title, kind: "end" };
       else arrows.push({ id: `${stage.name} ${way.number}`, from: stage.name, to: way.to, way, main: false });
-      if (way.label.length + (row.flag ? row.flag.title.length + 4 : 0) > WAY_LENGTH) row.height += LINE;
+      if (way.label.length + (row.flag ? row.flag.title.length + 4 : 0) > TRANSITION_LINE_CHARS)
+        row.height += EXTRA_LINE_HEIGHT;
       row.y += row.height / 2;
       rows.push(row);
       y += row.height;
@@ -138,8 +139,8 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
 }
 
 /** Where arrows meet a card, from its top left corner. */
-export const inlet = ({ vertical }: { vertical: boolean }) =>
-  vertical ? { x: WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 };
+export const arrowEntryPoint = ({ vertical }: { vertical: boolean }) =>
+  vertical ? { x: CARD_WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 };
 
 export const rowOf = (cards: readonly Card[], arrow: Arrow): Row | undefined =>
   cards.find((c) => c.stage.name === arrow.from)?.rows.find((r) => r.way === arrow.way);

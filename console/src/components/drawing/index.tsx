@@ -2,18 +2,27 @@
 import { lazy, Suspense, useCallback, useState } from "react";
 import { titleOf } from "../../document/labels";
 import type { Entry, Rule } from "../../document/model";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { Icon } from "../icon";
-import { Waiting } from "../text";
+import { LoadingSkeleton } from "../text";
 import { Canvas } from "./canvas";
 import style from "./drawing.module.css";
-import type { Chosen, DrawingProps } from "./types";
+import type { DiagramSelection, DrawingProps } from "./types";
 
 export { actionIcons } from "./card";
-export { figuresOf } from "./figures";
+export { diagramMetrics } from "./figures";
 export { FullHeight } from "./full-height";
 export { triggers } from "./words";
-export type { Chosen, DrawingProps, Edits, Figures, Mark, Route, Show, StageFigures } from "./types";
+export type {
+  DiagramSelection,
+  DrawingProps,
+  EditCallbacks,
+  DiagramMetrics,
+  ProblemMarker,
+  TestRoute,
+  DisplayedMetric,
+  StageMetrics,
+} from "./types";
 
 const JourneyTable = lazy(async () => ({ default: (await import("./table")).JourneyTable }));
 
@@ -46,8 +55,9 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
   };
   const entry = (rule: Entry) => {
     const taken = figures?.entered?.get(rule.path.join("/"));
-    const limit = rule.atMost && `${taken === undefined ? "first" : `${number(taken)} of`} ${number(rule.atMost)}`;
-    const daily = rule.perDay && `up to ${number(rule.perDay)} a day`;
+    const limit =
+      rule.atMost && `${taken === undefined ? "first" : `${formatNumber(taken)} of`} ${formatNumber(rule.atMost)}`;
+    const daily = rule.perDay && `up to ${formatNumber(rule.perDay)} a day`;
     const label = [rule.label, rule.period, limit, daily].filter(Boolean).join(", ");
     return item({ ...rule, label }, rule.stage && title(rule.stage));
   };
@@ -55,7 +65,7 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
     const count = figures?.exited?.get(rule.outcome ?? "");
     // Exits are counted by outcome, so rules with the same one share a count.
     const rules = journey.exit.filter(({ outcome }) => outcome === rule.outcome).length;
-    const note = count ? ` (${number(count)}${rules > 1 ? ` across ${rules} rules` : ""})` : "";
+    const note = count ? ` (${formatNumber(count)}${rules > 1 ? ` across ${rules} rules` : ""})` : "";
     return item(rule, titleOf(rule.outcome ?? "exited") + note);
   };
   const groups = [
@@ -78,11 +88,11 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
   );
 }
 
-export function Drawing(props: DrawingProps) {
+export function JourneyDiagram(props: DrawingProps) {
   const { as = "drawing", onSelect } = props;
-  const [own, setOwn] = useState<Chosen>();
+  const [own, setOwn] = useState<DiagramSelection>();
   const choose = useCallback(
-    (chosen: Chosen | undefined) => {
+    (chosen: DiagramSelection | undefined) => {
       setOwn(chosen);
       onSelect?.(chosen);
     },
@@ -94,7 +104,7 @@ export function Drawing(props: DrawingProps) {
       <JourneyRules {...props} />
       {props.note !== undefined && <p className={style.countsNote}>{props.note}</p>}
       {as === "table" ? (
-        <Suspense fallback={<Waiting />}>
+        <Suspense fallback={<LoadingSkeleton />}>
           <JourneyTable {...props} selected={selected} />
         </Suspense>
       ) : (

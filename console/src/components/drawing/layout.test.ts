@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
 import ELK from "elkjs/lib/elk.bundled.js";
 import { expect, test } from "vitest";
-import { read } from "../../document";
-import { END_HEIGHT, HEAD, ROW, WIDTH, graphOf } from "./graph";
-import { type Layout, adapted, arrange, inRows } from "./layout";
+import { parseJourney } from "../../document";
+import { END_HEIGHT, HEADER_HEIGHT, ROW_HEIGHT, CARD_WIDTH, graphOf } from "./graph";
+import { type Layout, adaptLayout, computeLayout, gridLayout } from "./layout";
 
 const elk = new ELK();
 /** ELK is slow to load on a busy CI machine. */
-const patient = { timeout: 60_000 };
-const lay = (graph: Parameters<typeof arrange>[1], pane = { width: 1100, height: 640 }) =>
-  arrange((g) => elk.layout(g), graph, pane);
+const longTimeout = { timeout: 60_000 };
+const layOutGraph = (graph: Parameters<typeof computeLayout>[1], pane = { width: 1100, height: 640 }) =>
+  computeLayout((g) => elk.layout(g), graph, pane);
 
 function journey(text: string) {
-  const reading = read(text);
+  const reading = parseJourney(text);
   if ("unreadable" in reading) throw new Error(reading.unreadable.message);
   return reading.journey;
 }
@@ -31,8 +31,8 @@ function overlaps(graph: ReturnType<typeof graphOf>, { cards }: Layout): string[
       .filter(
         (b) =>
           !(
-            a.at.x + WIDTH <= b.at.x ||
-            b.at.x + WIDTH <= a.at.x ||
+            a.at.x + CARD_WIDTH <= b.at.x ||
+            b.at.x + CARD_WIDTH <= a.at.x ||
             a.at.y + a.height <= b.at.y ||
             b.at.y + b.height <= a.at.y
           ),
@@ -41,7 +41,7 @@ function overlaps(graph: ReturnType<typeof graphOf>, { cards }: Layout): string[
   );
 }
 
-test("ends that many ways lead to are named in rows", () => {
+test("an end stage with many incoming transitions is named in their rows instead of getting a card", () => {
   const graph = graphOf(example("loan"));
   expect(graph.ends.map((e) => [e.stage.name, e.card, e.waysIn])).toEqual([
     ["approved", true, 1],
@@ -52,25 +52,25 @@ test("ends that many ways lead to are named in rows", () => {
   expect(graph.cards[0]?.rows.map((r) => r.flag?.title)).toEqual([undefined, "Declined"]);
 });
 
-test("the main path of the colour example is straight, and nothing overlaps", patient, async () => {
+test("the main path of the colour example is straight, and nothing overlaps", longTimeout, async () => {
   const graph = graphOf(example("colour"));
   const wide = { width: 2000, height: 640 };
-  const layout = await lay(graph, wide);
+  const layout = await layOutGraph(graph, wide);
   expect(overlaps(graph, layout)).toEqual([]);
   for (const arrow of graph.arrows) {
     const corners = layout.arrows.get(arrow.id) ?? [];
     const from = layout.cards.get(arrow.from);
     const row = graph.cards.find((c) => c.stage.name === arrow.from)?.rows.find((r) => r.way === arrow.way);
-    expect(corners[0]).toEqual({ x: (from?.x ?? 0) + WIDTH, y: (from?.y ?? 0) + (row?.y ?? 0) });
+    expect(corners[0]).toEqual({ x: (from?.x ?? 0) + CARD_WIDTH, y: (from?.y ?? 0) + (row?.y ?? 0) });
   }
   const straight = ["applied 1", "documents_submitted 1", "live 1"].map(
     (id) => new Set(layout.arrows.get(id)?.map((p) => p.y)).size,
   );
   expect(straight).toEqual([1, 1, 1]);
-  expect(await lay(graph, wide)).toEqual(layout);
+  expect(await layOutGraph(graph, wide)).toEqual(layout);
 });
 
-test("a journey that is too long for a row becomes a column", patient, async () => {
+test("a journey that is too long for a row becomes a column", longTimeout, async () => {
   const stages = Array.from(
     { length: 20 },
     (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }, { to: lost, after: 3d }] }`,
@@ -80,48 +80,48 @@ test("a journey that is too long for a row becomes a column", patient, async () 
       `journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s20, end: won }\n  - { stage: lost, end: lost }\n`,
     ),
   );
-  const layout = await lay(graph);
+  const layout = await layOutGraph(graph);
   expect([layout.vertical, layout.width < 1100]).toEqual([true, true]);
   expect(overlaps(graph, layout)).toEqual([]);
-  const rows = inRows(graph, { width: 1100, height: 640 });
+  const rows = gridLayout(graph, { width: 1100, height: 640 });
   expect(overlaps(graph, rows)).toEqual([]);
   expect(rows.width / rows.height).toBeLessThan(4.8);
 });
 
-test("in the builder a long journey is a column that fits the canvas's width", patient, async () => {
+test("in the builder a long journey is a column that fits the canvas's width", longTimeout, async () => {
   const stages = Array.from(
     { length: 12 },
     (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }] }`,
   );
   const graph = graphOf(journey(`journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s12, end: won }\n`), true);
-  const layout = await lay(graph, { width: 860, height: 760 });
+  const layout = await layOutGraph(graph, { width: 860, height: 760 });
   expect(layout.width).toBeLessThan(860);
   expect(overlaps(graph, layout)).toEqual([]);
 });
 
-test("until there is a new layout, a new card is beside its source and the others stay", patient, async () => {
+test("until there is a new layout, a new card is beside its source and the others stay", longTimeout, async () => {
   const before = journey(
     "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }] }\n  - { stage: c, end: won }\n",
   );
   const after = journey(
     "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }, { to: d, on: y }] }\n  - { stage: d }\n  - { stage: c, end: won }\n",
   );
-  const layout = await lay(graphOf(before));
+  const layout = await layOutGraph(graphOf(before));
   const graph = graphOf(after);
-  const meanwhile = adapted(graph, layout);
+  const meanwhile = adaptLayout(graph, layout);
   expect(meanwhile.cards.get("b")).toEqual(layout.cards.get("b"));
-  expect(meanwhile.cards.get("d")?.x).toBe((layout.cards.get("b")?.x ?? 0) + WIDTH + 56);
+  expect(meanwhile.cards.get("d")?.x).toBe((layout.cards.get("b")?.x ?? 0) + CARD_WIDTH + 56);
   expect(overlaps(graph, meanwhile)).toEqual([]);
   expect([...meanwhile.arrows.keys()]).toEqual(["b 1"]);
 });
 
-test("heights are what the cards are drawn with", () => {
+test("a card's height follows from its header and transition rows", () => {
   const graph = graphOf(
     journey(
       "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, when: x.y }, { to: c, on: x }, { to: b, on: z }] }\n  - { stage: c, end: won }\n",
     ),
   );
-  expect(graph.cards.map((c) => c.height)).toEqual([HEAD + 3 * ROW + 3, END_HEIGHT]);
+  expect(graph.cards.map((c) => c.height)).toEqual([HEADER_HEIGHT + 3 * ROW_HEIGHT + 3, END_HEIGHT]);
   expect(graph.cards[0]?.rows.map((r) => [r.way.number, r.flag?.kind])).toEqual([
     [1, undefined],
     [2, undefined],

@@ -1,6 +1,6 @@
 // Positions cards and arrows with ELK, in a worker. Layouts are deterministic, so they are never stored.
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api";
-import { type Graph, WIDTH, inlet, rowOf } from "./graph";
+import { type Graph, CARD_WIDTH, arrowEntryPoint, rowOf } from "./graph";
 
 export interface Point {
   x: number;
@@ -28,7 +28,7 @@ export interface Pane {
 export const MARGIN = 28;
 const GAP = 56;
 
-const options = {
+const elkOptions = {
   "elk.algorithm": "layered",
   "elk.direction": "RIGHT",
   "elk.edgeRouting": "ORTHOGONAL",
@@ -45,28 +45,28 @@ const options = {
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 
-const downwards = {
+const verticalOptions = {
   "elk.direction": "DOWN",
   "elk.layered.spacing.nodeNodeBetweenLayers": "44",
   // Room for the transition's number.
   "elk.layered.spacing.edgeNodeBetweenLayers": "28",
 };
 
-const straight = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
+const straightEdgeOptions = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
 
 function toElk(graph: Graph, vertical: boolean, more: Record<string, string> = {}): ElkNode {
   return {
     id: "journey",
-    layoutOptions: { ...options, ...(vertical && downwards), ...more },
+    layoutOptions: { ...elkOptions, ...(vertical && verticalOptions), ...more },
     children: graph.cards.map(({ stage, rows, height }) => ({
       id: stage.name,
-      width: WIDTH,
+      width: CARD_WIDTH,
       height,
       layoutOptions: { "elk.portConstraints": vertical ? "FIXED_SIDE" : "FIXED_POS" },
       ports: [
         {
           id: `${stage.name} in`,
-          ...inlet({ vertical }),
+          ...arrowEntryPoint({ vertical }),
           width: 0,
           height: 0,
           layoutOptions: { "elk.port.side": vertical ? "NORTH" : "WEST" },
@@ -75,7 +75,7 @@ function toElk(graph: Graph, vertical: boolean, more: Record<string, string> = {
           .filter((row) => !row.flag)
           .map((row) => ({
             id: `${stage.name} ${row.way.number}`,
-            x: WIDTH,
+            x: CARD_WIDTH,
             y: row.y,
             width: 0,
             height: 0,
@@ -87,12 +87,12 @@ function toElk(graph: Graph, vertical: boolean, more: Record<string, string> = {
       id: `way ${id}`,
       sources: [id],
       targets: [`${to} in`],
-      ...(main ? { layoutOptions: straight } : {}),
+      ...(main ? { layoutOptions: straightEdgeOptions } : {}),
     })),
   };
 }
 
-const corners = ({ sections = [] }: ElkExtendedEdge): Point[] =>
+const edgePoints = ({ sections = [] }: ElkExtendedEdge): Point[] =>
   sections.flatMap(({ startPoint, bendPoints = [], endPoint }) => [startPoint, ...bendPoints, endPoint]);
 
 function fromElk(key: string, vertical: boolean, result: ElkNode): Layout {
@@ -100,14 +100,18 @@ function fromElk(key: string, vertical: boolean, result: ElkNode): Layout {
     key,
     vertical,
     cards: new Map((result.children ?? []).map(({ id, x = 0, y = 0 }) => [id, { x, y }])),
-    arrows: new Map((result.edges ?? []).map((edge) => [edge.id.slice("way ".length), corners(edge)])),
+    arrows: new Map((result.edges ?? []).map((edge) => [edge.id.slice("way ".length), edgePoints(edge)])),
     width: result.width ?? 0,
     height: result.height ?? 0,
   };
 }
 
 /** Lays a graph out so that it needs no sideways scrolling at full size, if it can. */
-export async function arrange(elk: (graph: ElkNode) => Promise<ElkNode>, graph: Graph, pane: Pane): Promise<Layout> {
+export async function computeLayout(
+  elk: (graph: ElkNode) => Promise<ElkNode>,
+  graph: Graph,
+  pane: Pane,
+): Promise<Layout> {
   const attempt = async (vertical: boolean, more?: Record<string, string>) =>
     fromElk(graph.key, vertical, await elk(toElk(graph, vertical, more)));
   const fits = ({ width }: Layout) => width <= pane.width - 2 * MARGIN;
@@ -121,8 +125,8 @@ export async function arrange(elk: (graph: ElkNode) => Promise<ElkNode>, graph: 
 }
 
 /** The fallback without ELK: stages in a grid in source order, joined by direct arrows. */
-export function inRows(graph: Graph, pane: Pane): Layout {
-  const [stepX, space] = [WIDTH + GAP, 40];
+export function gridLayout(graph: Graph, pane: Pane): Layout {
+  const [stepX, space] = [CARD_WIDTH + GAP, 40];
   const average = graph.cards.reduce((sum, c) => sum + c.height + space, 0) / Math.max(1, graph.cards.length);
   const columns = Math.max(1, Math.round(Math.sqrt((graph.cards.length * pane.width * average) / pane.height / stepX)));
   const cards = new Map<string, Point>();
@@ -145,7 +149,7 @@ export function inRows(graph: Graph, pane: Pane): Layout {
 /**
  * Adapts the previous layout to an edited graph. New stages go at the bottom, one column right of their predecessor.
  */
-export function adapted(graph: Graph, before: Layout): Layout {
+export function adaptLayout(graph: Graph, before: Layout): Layout {
   if (before.key === graph.key) return before;
   const cards = new Map<string, Point>();
   for (const { stage } of graph.cards) {
@@ -163,7 +167,7 @@ export function adapted(graph: Graph, before: Layout): Layout {
     if (cards.has(stage.name)) continue;
     const source = graph.arrows.find((a) => a.to === stage.name && cards.has(a.from))?.from;
     const beside = source === undefined ? undefined : cards.get(source);
-    const x = beside ? beside.x + WIDTH + GAP : 0;
+    const x = beside ? beside.x + CARD_WIDTH + GAP : 0;
     cards.set(stage.name, { x, y: free });
     free += height + 24;
   }
@@ -185,8 +189,8 @@ export function adapted(graph: Graph, before: Layout): Layout {
       to &&
       outlet !== undefined &&
       start.y === from.y + outlet &&
-      end.x === to.x + inlet(before).x &&
-      end.y === to.y + inlet(before).y
+      end.x === to.x + arrowEntryPoint(before).x &&
+      end.y === to.y + arrowEntryPoint(before).y
     ) {
       arrows.set(arrow.id, corners);
     }
@@ -196,7 +200,7 @@ export function adapted(graph: Graph, before: Layout): Layout {
     vertical: before.vertical,
     cards,
     arrows,
-    width: Math.max(before.width, ...[...cards.values()].map((p) => p.x + WIDTH)),
+    width: Math.max(before.width, ...[...cards.values()].map((p) => p.x + CARD_WIDTH)),
     height: free,
   };
 }

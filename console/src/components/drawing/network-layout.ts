@@ -2,20 +2,20 @@
 import type { ElkNode } from "elkjs/lib/elk-api";
 import { useEffect, useState } from "react";
 import type { Point } from "./layout";
-import { inTurn } from "./worker";
+import { enqueueLayout } from "./worker";
 
-export const CARD = { width: 216, height: 44 };
-export const FIGURE = { width: 56, height: 16 };
+export const CARD_SIZE = { width: 216, height: 44 };
+export const METRIC_LABEL_SIZE = { width: 56, height: 16 };
 
 /** A network's structure without its metrics, so that new metrics don't change the layout. */
-export interface Shape {
+export interface NetworkShape {
   /** Equal for shapes with the same nodes and arrows. */
   key: string;
   nodes: readonly string[];
   arrows: readonly (readonly [from: string, to: string])[];
 }
 
-export const shapeOf = (nodes: readonly string[], arrows: readonly { from: string; to: string }[]): Shape => ({
+export const shapeOf = (nodes: readonly string[], arrows: readonly { from: string; to: string }[]): NetworkShape => ({
   key: JSON.stringify([nodes.toSorted(), arrows.map(({ from, to }) => `${from}\n${to}`).toSorted()]),
   nodes,
   arrows: arrows.map(({ from, to }) => [from, to]),
@@ -29,7 +29,7 @@ export interface NetworkLayout {
   height: number;
 }
 
-const options = {
+const elkOptions = {
   "elk.algorithm": "layered",
   "elk.direction": "DOWN",
   "elk.edgeRouting": "ORTHOGONAL",
@@ -47,31 +47,34 @@ const options = {
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 
-const onLine = { "elk.edgeLabels.inline": "true" };
+const inlineLabelOptions = { "elk.edgeLabels.inline": "true" };
 
-export function toElk({ nodes, arrows }: Shape): ElkNode {
+export function toElk({ nodes, arrows }: NetworkShape): ElkNode {
   const number = new Map(nodes.map((name, at) => [name, `n${at}`]));
   return {
     id: "network",
-    layoutOptions: options,
-    children: nodes.map((_, at) => ({ id: `n${at}`, ...CARD })),
+    layoutOptions: elkOptions,
+    children: nodes.map((_, at) => ({ id: `n${at}`, ...CARD_SIZE })),
     edges: arrows.map(([from, to], at) => ({
       id: `a${at}`,
       sources: [number.get(from) ?? ""],
       targets: [number.get(to) ?? ""],
       // The first arrow from a card is its busiest, and is kept straight if possible.
       layoutOptions: { "elk.layered.priority.straightness": arrows[at - 1]?.[0] === from ? "0" : "10" },
-      labels: [{ id: `f${at}`, text: "0", ...FIGURE, layoutOptions: onLine }],
+      labels: [{ id: `f${at}`, text: "0", ...METRIC_LABEL_SIZE, layoutOptions: inlineLabelOptions }],
     })),
   };
 }
 
-export function fromElk({ nodes }: Shape, result: ElkNode): NetworkLayout {
+export function fromElk({ nodes }: NetworkShape, result: ElkNode): NetworkLayout {
   return {
     cards: new Map((result.children ?? []).map(({ x = 0, y = 0 }, at) => [nodes[at] ?? "", { x, y }])),
     arrows: (result.edges ?? []).map(({ sections = [], labels = [] }) => ({
       corners: sections.flatMap(({ startPoint, bendPoints = [], endPoint }) => [startPoint, ...bendPoints, endPoint]),
-      figure: { x: (labels[0]?.x ?? 0) + FIGURE.width / 2, y: (labels[0]?.y ?? 0) + FIGURE.height / 2 },
+      figure: {
+        x: (labels[0]?.x ?? 0) + METRIC_LABEL_SIZE.width / 2,
+        y: (labels[0]?.y ?? 0) + METRIC_LABEL_SIZE.height / 2,
+      },
     })),
     width: result.width ?? 0,
     height: result.height ?? 0,
@@ -79,20 +82,20 @@ export function fromElk({ nodes }: Shape, result: ElkNode): NetworkLayout {
 }
 
 /** The fallback without ELK: cards in a grid, joined by direct arrows. */
-export function inRows({ nodes, arrows }: Shape): NetworkLayout {
+export function gridLayout({ nodes, arrows }: NetworkShape): NetworkLayout {
   const columns = Math.max(1, Math.ceil(Math.sqrt(nodes.length / 2)));
-  const [stepX, stepY] = [CARD.width + 80, CARD.height + 70];
+  const [stepX, stepY] = [CARD_SIZE.width + 80, CARD_SIZE.height + 70];
   const cards = new Map(
     nodes.map((name, at) => [name, { x: (at % columns) * stepX, y: Math.floor(at / columns) * stepY }]),
   );
   const middle = (name: string, below: number) => {
     const { x, y } = cards.get(name) ?? { x: 0, y: 0 };
-    return { x: x + CARD.width / 2, y: y + below };
+    return { x: x + CARD_SIZE.width / 2, y: y + below };
   };
   return {
     cards,
     arrows: arrows.map(([from, to]) => {
-      const [start, end] = [middle(from, CARD.height), middle(to, 0)];
+      const [start, end] = [middle(from, CARD_SIZE.height), middle(to, 0)];
       return { corners: [start, end], figure: { x: (start.x + end.x) / 2, y: (start.y + end.y) / 2 } };
     }),
     width: columns * stepX,
@@ -100,22 +103,22 @@ export function inRows({ nodes, arrows }: Shape): NetworkLayout {
   };
 }
 
-export interface LaidNetwork {
-  shape: Shape;
+export interface PositionedNetwork {
+  shape: NetworkShape;
   layout: NetworkLayout;
 }
 
 /** Resolves to nothing if `signal` is aborted before the layout starts. */
-export const layOutNetwork = (shape: Shape, signal: AbortSignal) =>
-  inTurn(
+export const layOutNetwork = (shape: NetworkShape, signal: AbortSignal) =>
+  enqueueLayout(
     async (elk) => fromElk(shape, await elk(toElk(shape))),
-    () => inRows(shape),
+    () => gridLayout(shape),
     signal,
   );
 
 /** The latest finished layout and its shape. The previous one is returned while a new one is computed. */
-export function useNetworkLayout(shape: Shape | undefined): LaidNetwork | undefined {
-  const [laid, setLaid] = useState<LaidNetwork>();
+export function useNetworkLayout(shape: NetworkShape | undefined): PositionedNetwork | undefined {
+  const [laid, setLaid] = useState<PositionedNetwork>();
   useEffect(() => {
     if (!shape) return undefined;
     const control = new AbortController();

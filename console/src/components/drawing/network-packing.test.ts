@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { CARD, type LaidNetwork } from "./network-layout";
-import { packed } from "./network-packing";
+import { CARD_SIZE, type PositionedNetwork } from "./network-layout";
+import { packNetwork } from "./network-packing";
 
 /** Three parts side by side: a chain of two cards, and two single cards. */
-const laid: LaidNetwork = {
+const sampleNetwork: PositionedNetwork = {
   shape: { key: "", nodes: ["a", "b", "c", "d"], arrows: [["a", "b"]] },
   layout: {
     cards: new Map(
@@ -24,12 +24,12 @@ const laid: LaidNetwork = {
 };
 
 test("a part that does not fit the row goes below the shortest column, and arrows move with their cards", () => {
-  const { cards, arrows, width, height } = packed(laid, 500);
+  const { cards, arrows, width, height } = packNetwork(sampleNetwork, 500);
   expect(Object.fromEntries(cards)).toEqual({
     a: { x: 0, y: 0 },
     b: { x: 0, y: 100 },
-    c: { x: CARD.width + 28, y: 0 },
-    d: { x: CARD.width + 28, y: CARD.height + 28 },
+    c: { x: CARD_SIZE.width + 28, y: 0 },
+    d: { x: CARD_SIZE.width + 28, y: CARD_SIZE.height + 28 },
   });
   expect(arrows).toEqual([
     {
@@ -40,11 +40,11 @@ test("a part that does not fit the row goes below the shortest column, and arrow
       figure: { x: 96, y: 74 },
     },
   ]);
-  expect([width, height]).toEqual([2 * CARD.width + 28, 100 + CARD.height]);
+  expect([width, height]).toEqual([2 * CARD_SIZE.width + 28, 100 + CARD_SIZE.height]);
 });
 
 test("parts that are wider than the pane are stacked", () => {
-  const { cards, width } = packed(laid, 100);
-  expect([...cards.values()].map(({ y }) => y)).toEqual([0, 100, 128 + CARD.height, 156 + 2 * CARD.height]);
-  expect(width).toBe(CARD.width);
+  const { cards, width } = packNetwork(sampleNetwork, 100);
+  expect([...cards.values()].map(({ y }) => y)).toEqual([0, 100, 128 + CARD_SIZE.height, 156 + 2 * CARD_SIZE.height]);
+  expect(width).toBe(CARD_SIZE.width);
 });

@@ -1,6 +1,12 @@
 // Rearranges the unconnected parts of a network to fit the width of its pane, which ELK cannot be told.
 import type { Point } from "./layout";
-import { CARD, FIGURE, type LaidNetwork, type NetworkLayout, type Shape } from "./network-layout";
+import {
+  CARD_SIZE,
+  METRIC_LABEL_SIZE,
+  type PositionedNetwork,
+  type NetworkLayout,
+  type NetworkShape,
+} from "./network-layout";
 
 const GAP = 28;
 
@@ -10,7 +16,7 @@ interface Box extends Point {
 }
 
 /** The names in each connected part. Parts are in the order of their first node. */
-export function partsOf({ nodes, arrows }: Omit<Shape, "key">): string[][] {
+export function connectedParts({ nodes, arrows }: Omit<NetworkShape, "key">): string[][] {
   const partOf = new Map(nodes.map((name) => [name, [name]]));
   for (const [from, to] of arrows) {
     const [one = [], other = []] = [partOf.get(from), partOf.get(to)];
@@ -21,17 +27,20 @@ export function partsOf({ nodes, arrows }: Omit<Shape, "key">): string[][] {
   return [...new Set(partOf.values())];
 }
 
-function boundsOf(names: readonly string[], { shape, layout }: LaidNetwork): Box {
+function boundsOf(names: readonly string[], { shape, layout }: PositionedNetwork): Box {
   const cards = names.flatMap((name) => layout.cards.get(name) ?? []);
   const arrows = layout.arrows.filter((_, at) => names.includes(shape.arrows[at]?.[0] ?? ""));
   const points = [
     ...cards.flatMap(({ x, y }) => [
       { x, y },
-      { x: x + CARD.width, y: y + CARD.height },
+      { x: x + CARD_SIZE.width, y: y + CARD_SIZE.height },
     ]),
     ...arrows.flatMap(({ corners, figure }) => [
       ...corners,
-      ...[-0.5, 0.5].map((side) => ({ x: figure.x + side * FIGURE.width, y: figure.y + side * FIGURE.height })),
+      ...[-0.5, 0.5].map((side) => ({
+        x: figure.x + side * METRIC_LABEL_SIZE.width,
+        y: figure.y + side * METRIC_LABEL_SIZE.height,
+      })),
     ]),
   ];
   const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
@@ -40,7 +49,7 @@ function boundsOf(names: readonly string[], { shape, layout }: LaidNetwork): Box
 }
 
 /** The highest place for a box below or beside those that are placed. A box that fits nowhere starts at the left. */
-function placeFor({ width }: Box, placed: readonly Box[], room: number): Point {
+function findFreePosition({ width }: Box, placed: readonly Box[], room: number): Point {
   const starts = placed.map((box) => box.x + box.width + GAP).filter((x) => x + width <= room);
   return [0, ...starts]
     .map((x) => {
@@ -50,15 +59,15 @@ function placeFor({ width }: Box, placed: readonly Box[], room: number): Point {
     .reduce((best, other) => (other.y < best.y ? other : best));
 }
 
-export function packed(laid: LaidNetwork, room: number): NetworkLayout {
+export function packNetwork(laid: PositionedNetwork, room: number): NetworkLayout {
   const { shape, layout } = laid;
-  const parts = partsOf(shape);
+  const parts = connectedParts(shape);
   if (parts.length < 2) return layout;
   const placed: Box[] = [];
   const shifts = new Map<string, Point>();
   for (const names of parts) {
     const box = boundsOf(names, laid);
-    const to = placeFor(box, placed, room);
+    const to = findFreePosition(box, placed, room);
     placed.push({ ...box, ...to });
     for (const name of names) shifts.set(name, { x: to.x - box.x, y: to.y - box.y });
   }

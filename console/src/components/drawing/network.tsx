@@ -11,16 +11,16 @@ import {
   useRef,
   useState,
 } from "react";
-import { Waiting } from "../text";
-import { line } from "./arrows";
+import { LoadingSkeleton } from "../text";
+import { roundedPath } from "./arrows";
 import drawing from "./drawing.module.css";
 import type { Pane, Point } from "./layout";
 import style from "./network.module.css";
 import { MARGIN } from "./network-fit";
-import { CARD, type LaidNetwork, type NetworkLayout, shapeOf, useNetworkLayout } from "./network-layout";
-import { packed } from "./network-packing";
-import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
-import { step } from "./walk";
+import { CARD_SIZE, type PositionedNetwork, type NetworkLayout, shapeOf, useNetworkLayout } from "./network-layout";
+import { packNetwork } from "./network-packing";
+import { panDistance, SingleTabStop, usePane, useScrollThrough, type ZoomCommand, ZoomButtons } from "./pane";
+import { moveSelection } from "./walk";
 
 export interface NetworkNode {
   name: string;
@@ -41,7 +41,7 @@ export interface NetworkArrow {
   weight: number;
 }
 
-export interface Chosen {
+export interface NetworkSelection {
   at: string;
   /** Where the chosen arrow leads. */
   next?: string;
@@ -53,10 +53,10 @@ interface NetworkProps {
   nodes: readonly NetworkNode[];
   /** Each node's outgoing arrows must be sorted with the most important first. */
   arrows: readonly NetworkArrow[];
-  chosen?: Chosen;
+  chosen?: NetworkSelection;
   /** The steps of a path to highlight, in order. Everything else is dimmed. */
   path?: readonly string[];
-  onSelect: (chosen: Chosen | undefined) => void;
+  onSelect: (chosen: NetworkSelection | undefined) => void;
   /** Shown below the drawing, beside the zoom buttons. */
   legend: ReactNode;
   /** Set while the caller is still deciding what to show. The previous picture stays until then. */
@@ -66,19 +66,19 @@ interface NetworkProps {
 }
 
 /** Room for the page's sticky header when a card is scrolled into view. */
-const ABOVE = 72;
-const none: never[] = [];
-const idOf = (from: string, to: string) => `${from}\n${to}`;
+const STICKY_HEADER_MARGIN = 72;
+const EMPTY_LIST: never[] = [];
+const arrowId = (from: string, to: string) => `${from}\n${to}`;
 
-function whole({ width, height }: NetworkLayout, pane: Pane) {
+function fitAllViewport({ width, height }: NetworkLayout, pane: Pane) {
   const zoom = Math.min(1, (pane.width - 2 * MARGIN) / width, (pane.height - 2 * MARGIN) / height);
   return { x: (pane.width - width * zoom) / 2, y: (pane.height - height * zoom) / 2, zoom };
 }
 
 /** The initial view is at full size, so that it can be read, and is centred. A larger network starts at its first card. */
-function first({ shape, layout }: LaidNetwork, { width, height }: Pane) {
+function initialViewport({ shape, layout }: PositionedNetwork, { width, height }: Pane) {
   const spare = width - layout.width;
-  const middle = width / 2 - (layout.cards.get(shape.nodes[0] ?? "")?.x ?? 0) - CARD.width / 2;
+  const middle = width / 2 - (layout.cards.get(shape.nodes[0] ?? "")?.x ?? 0) - CARD_SIZE.width / 2;
   const x = spare >= 0 ? spare / 2 : Math.max(spare - MARGIN, Math.min(MARGIN, middle));
   return { x: Math.round(x), y: Math.max(MARGIN, Math.round((height - layout.height) / 2)), zoom: 1 };
 }
@@ -94,8 +94,8 @@ function Arrow({ corners, width }: { corners: readonly Point[]; width: number })
   const turned = (Math.atan2(y, x) * 180) / Math.PI;
   return (
     <>
-      <path className={style.near} d={line(corners)} />
-      <path d={line(cut)} strokeWidth={width} />
+      <path className={style.near} d={roundedPath(corners)} />
+      <path d={roundedPath(cut)} strokeWidth={width} />
       <path
         className={style.tip}
         transform={`translate(${end.x} ${end.y}) rotate(${turned})`}
@@ -105,13 +105,13 @@ function Arrow({ corners, width }: { corners: readonly Point[]; width: number })
   );
 }
 
-type PictureProps = Omit<NetworkProps, "label" | "legend" | "pending" | "onResize"> & { laid: LaidNetwork };
+type PictureProps = Omit<NetworkProps, "label" | "legend" | "pending" | "onResize"> & { laid: PositionedNetwork };
 
-function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelect }: PictureProps) {
-  const known = new Map(arrows.map((arrow) => [idOf(arrow.from, arrow.to), arrow]));
-  const onPath = new Set(path?.map((name, at) => idOf(path[at - 1] ?? "", name)));
+function NetworkGraph({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelect }: PictureProps) {
+  const known = new Map(arrows.map((arrow) => [arrowId(arrow.from, arrow.to), arrow]));
+  const onPath = new Set(path?.map((name, at) => arrowId(path[at - 1] ?? "", name)));
   const isLit = (from: string, to: string) => {
-    if (path) return onPath.has(idOf(from, to));
+    if (path) return onPath.has(arrowId(from, to));
     if (!chosen) return false;
     return chosen.next === undefined
       ? from === chosen.at || to === chosen.at
@@ -120,7 +120,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
   const drawn = shape.arrows
     .flatMap(([from, to], at) => {
       const place = layout.arrows[at];
-      const arrow = known.get(idOf(from, to));
+      const arrow = known.get(arrowId(from, to));
       return place && arrow
         ? [{ ...arrow, ...place, at: place.figure, words: arrow.figure, lit: isLit(from, to) }]
         : [];
@@ -135,7 +135,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
           // For the pointer only: keyboard users select arrows through the hidden tree.
           // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
           <g
-            key={idOf(from, to)}
+            key={arrowId(from, to)}
             className={`${style.arrow} ${lit ? style.lit : ""}`}
             style={{ "--weight": weight } as CSSProperties}
             onClick={() => onSelect({ at: from, next: to })}
@@ -144,7 +144,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
           </g>
         ))}
         {drawn.map(({ from, to, at, words, lit }) => (
-          <text key={idOf(from, to)} className={lit ? style.lit : undefined} x={at.x} y={at.y + 4}>
+          <text key={arrowId(from, to)} className={lit ? style.lit : undefined} x={at.x} y={at.y + 4}>
             {words}
           </text>
         ))}
@@ -162,7 +162,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
               className={[style.card, lit.has(name) && style.lit, chosen?.at === name && !path && style.chosen]
                 .filter(Boolean)
                 .join(" ")}
-              style={{ ...CARD, left: at.x, top: at.y, "--own": colour } as CSSProperties}
+              style={{ ...CARD_SIZE, left: at.x, top: at.y, "--own": colour } as CSSProperties}
               onClick={() => onSelect({ at: name })}
             >
               <b>{title}</b>
@@ -185,7 +185,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
   );
 }
 
-function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
+function NetworkContent({ label, legend, pending, onResize, ...props }: NetworkProps) {
   const { nodes, arrows, chosen, onSelect } = props;
   const flow = useReactFlow();
   const frame = useRef<HTMLDivElement>(null);
@@ -204,7 +204,7 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
   const loose = useNetworkLayout(pending ? undefined : shape);
   const paneWidth = pane?.width;
   const laid = useMemo(
-    () => (loose && paneWidth ? { ...loose, layout: packed(loose, paneWidth - 2 * MARGIN) } : loose),
+    () => (loose && paneWidth ? { ...loose, layout: packNetwork(loose, paneWidth - 2 * MARGIN) } : loose),
     [loose, paneWidth],
   );
   const layout = laid?.layout;
@@ -215,11 +215,11 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
   // diagram.
   useEffect(() => {
     if (laid && paneWidth)
-      void flow.setViewport(first(laid, { width: paneWidth, height: frame.current?.clientHeight ?? 0 }));
+      void flow.setViewport(initialViewport(laid, { width: paneWidth, height: frame.current?.clientHeight ?? 0 }));
   }, [flow, laid, paneWidth]);
 
-  const zoom = (how: Zoom) => {
-    if (how === "all" && layout && pane) void flow.setViewport(whole(layout, pane), { duration: 200 });
+  const zoom = (how: ZoomCommand) => {
+    if (how === "all" && layout && pane) void flow.setViewport(fitAllViewport(layout, pane), { duration: 200 });
     else if (how === "full") void flow.zoomTo(1, { duration: 200 });
     else void (how === "in" ? flow.zoomIn({ duration: 120 }) : flow.zoomOut({ duration: 120 }));
   };
@@ -237,11 +237,11 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
     const top = frame.current?.getBoundingClientRect().top;
     if (!at || !pane || top === undefined) return;
     const { x, y, zoom } = flow.getViewport();
-    const [width, height] = [CARD.width * zoom, CARD.height * zoom];
-    const dx = into(at.x * zoom + x, width, pane.width, MARGIN);
-    const dy = into(at.y * zoom + y, height, pane.height, MARGIN);
+    const [width, height] = [CARD_SIZE.width * zoom, CARD_SIZE.height * zoom];
+    const dx = panDistance(at.x * zoom + x, width, pane.width, MARGIN);
+    const dy = panDistance(at.y * zoom + y, height, pane.height, MARGIN);
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
-    window.scrollBy(0, -into(top + at.y * zoom + y + dy, height, window.innerHeight, ABOVE));
+    window.scrollBy(0, -panDistance(top + at.y * zoom + y + dy, height, window.innerHeight, STICKY_HEADER_MARGIN));
   };
 
   const onKeyDown = (event: KeyboardEvent) => {
@@ -252,7 +252,7 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
     else if (event.key === "-") zoom("out");
     else if (event.key === "Escape" && (chosen ?? props.path)) onSelect(undefined);
     else if (/^(?:Arrow|Home$|End$)/.test(event.key)) {
-      const next = step({ stages }, selected, event.key, event.shiftKey, trail.current);
+      const next = moveSelection({ stages }, selected, event.key, event.shiftKey, trail.current);
       if (!next) return;
       if (selected && next.stage !== selected.stage) trail.current = [...trail.current.slice(-50), selected.stage];
       const to = stages.find(({ name }) => name === next.stage)?.ways.find(({ number }) => number === next.way)?.to;
@@ -310,8 +310,8 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
       <div className={drawing.seen} aria-hidden="true">
         {laid && pane ? (
           <ReactFlow
-            defaultViewport={first(laid, pane)}
-            nodes={none}
+            defaultViewport={initialViewport(laid, pane)}
+            nodes={EMPTY_LIST}
             disableKeyboardA11y
             deleteKeyCode={null}
             selectionKeyCode={null}
@@ -324,13 +324,13 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
             maxZoom={1.5}
             onPaneClick={() => onSelect(undefined)}
           >
-            <OneStop />
+            <SingleTabStop />
             <ViewportPortal>
-              <Picture {...props} laid={laid} />
+              <NetworkGraph {...props} laid={laid} />
             </ViewportPortal>
           </ReactFlow>
         ) : (
-          <Waiting />
+          <LoadingSkeleton />
         )}
       </div>
     </div>
@@ -352,6 +352,6 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
 
 export const Network = (props: NetworkProps) => (
   <ReactFlowProvider>
-    <Inner {...props} />
+    <NetworkContent {...props} />
   </ReactFlowProvider>
 );

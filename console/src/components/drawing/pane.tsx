@@ -41,7 +41,7 @@ export function useScrollThrough(frame: RefObject<HTMLElement | null>, height: n
 }
 
 /** Keeps the diagram a single tab stop, by removing React Flow's links from the tab order whenever they appear. */
-export function OneStop() {
+export function SingleTabStop() {
   const here = useRef<HTMLSpanElement>(null);
   // A layout effect runs before the user can tab to a link.
   useLayoutEffect(() => {
@@ -59,16 +59,16 @@ export function OneStop() {
 }
 
 /** How far to pan along one axis to bring the range at `start` into a view of `size`. */
-export function into(start: number, length: number, size: number, margin: number): number {
+export function panDistance(start: number, length: number, size: number, margin: number): number {
   if (start < margin) return margin - start;
   const over = start + length - (size - margin);
   return over > 0 ? -Math.min(over, start - margin) : 0;
 }
 
-export type Zoom = "in" | "out" | "full" | "all";
+export type ZoomCommand = "in" | "out" | "full" | "all";
 
 /** Zoom buttons for the pointer. Keyboard users have shortcuts instead. */
-export const ZoomButtons = ({ zoom }: { zoom: (how: Zoom) => void }) => (
+export const ZoomButtons = ({ zoom }: { zoom: (how: ZoomCommand) => void }) => (
   <div className={style.zoom} aria-hidden="true">
     <button type="button" tabIndex={-1} title="Zoom out (−)" onClick={() => zoom("out")}>
       −

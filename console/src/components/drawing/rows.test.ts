@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { read } from "../../document";
-import { figuresOf } from "./figures";
+import { parseJourney } from "../../document";
+import { diagramMetrics } from "./figures";
 import { graphOf } from "./graph";
 
 function journeyOf(text: string) {
-  const reading = read(text);
+  const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   return reading.journey;
 }
@@ -22,7 +22,7 @@ stages:
   - { stage: done, end: converted }
 `);
 
-test("a card tells staying from a missing stage, and every stage that customers start in is drawn", () => {
+test("a card distinguishes staying from a missing target, and every start stage is drawn", () => {
   const { cards, arrows, starts } = graphOf(webinar);
   expect(cards[0]?.rows.map(({ way, flag }) => [way.label, way.signals, flag?.kind])).toEqual([
     ["moved", ["moved"], "stay"],
@@ -32,14 +32,14 @@ test("a card tells staying from a missing stage, and every stage that customers 
   expect([arrows, starts, cards.length]).toEqual([[], ["open", "done"], 2]);
 });
 
-test("counts belong to the action at their place, or after an edit to the one that sends the same", () => {
+test("message counts are matched to actions by position, or by content after an edit", () => {
   const counts = { stage: "open", kind: "email", opened: 0n, clicked: 0n, skipped: 0n, failed: 0n };
   const sent = (edited: boolean, welcome: string) => {
     const messages = [
       { ...counts, place: welcome, label: "welcome", sent: 7n },
       { ...counts, place: "stage/open/remind/0/do/0", label: "Soon", sent: 3n },
     ];
-    const figures = figuresOf({ stages: [], flows: [], messages }, edited);
+    const figures = diagramMetrics({ stages: [], flows: [], messages }, edited);
     return webinar.stages[0]?.actions.map((action) => figures.messages?.("open", action)?.sent);
   };
   expect(sent(false, "stage/open/enter/1")).toEqual([undefined, 7, 3, undefined]);
@@ -49,5 +49,5 @@ test("counts belong to the action at their place, or after an edit to the one th
 test("exits are added up over all stages, without the customers who reached an end stage", () => {
   const [completed, exited] = [3, 4];
   const outcomes = [exited, exited, completed].map((status) => ({ status, outcome: "lost", count: 2n }));
-  expect(figuresOf({ stages: [], flows: [], outcomes }).exited).toEqual(new Map([["lost", 4]]));
+  expect(diagramMetrics({ stages: [], flows: [], outcomes }).exited).toEqual(new Map([["lost", 4]]));
 });

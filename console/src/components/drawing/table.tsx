@@ -1,32 +1,35 @@
 // The table view of a journey diagram, with a row for each stage and transition.
-import type { Stage, Way } from "../../document";
-import { took } from "./figures";
-import { number } from "../../format/numbers";
+import type { Stage, Transition } from "../../document";
+import { transitionCount } from "./figures";
+import { formatNumber } from "../../format/numbers";
 import { Icon } from "../icon";
 import { type Column, Table } from "../table";
 import { Tag } from "../text";
 import table from "./table.module.css";
 import type { DrawingProps } from "./types";
-import { actionWords, days, triggers } from "./words";
+import { actionWords, formatShortDuration, triggers } from "./words";
 
-interface Line {
+interface TableRow {
   stage: Stage;
-  way?: Way;
+  way?: Transition;
 }
 
-const shown = (value: number | undefined, write: (value: number) => string) =>
+const formatOptional = (value: number | undefined, write: (value: number) => string) =>
   value === undefined ? undefined : write(value);
 
 export function JourneyTable({ journey, figures, selected, onSelect, onOpen, href, marks }: DrawingProps) {
-  const lines: Line[] = journey.stages.flatMap((stage) => [{ stage }, ...stage.ways.map((way) => ({ stage, way }))]);
+  const lines: TableRow[] = journey.stages.flatMap((stage) => [
+    { stage },
+    ...stage.ways.map((way) => ({ stage, way })),
+  ]);
   const title = (name: string) => journey.stages.find((s) => s.name === name)?.title ?? name;
-  const own = ({ stage }: Line) => figures?.stages.get(stage.name);
-  const open = ({ stage, way }: Line) => {
+  const own = ({ stage }: TableRow) => figures?.stages.get(stage.name);
+  const open = ({ stage, way }: TableRow) => {
     const chosen = { stage: stage.name, ...(way ? { way: way.number } : {}) };
     onSelect?.(chosen);
     onOpen?.(chosen);
   };
-  const columns: Column<Line>[] = [
+  const columns: Column<TableRow>[] = [
     {
       key: "what",
       title: "Stages and transitions",
@@ -75,7 +78,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
     },
   ];
   if (figures) {
-    const figure = (key: string, words: string, render: (line: Line) => string | undefined): Column<Line> => ({
+    const figure = (key: string, words: string, render: (line: TableRow) => string | undefined): Column<TableRow> => ({
       key,
       title: words,
       number: true,
@@ -90,14 +93,18 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
           const here = line.way ? undefined : own(line)?.here;
           if (here === undefined) return "";
           const link = href?.(line.stage.name);
-          return link ? <a href={link}>{number(here)}</a> : number(here);
+          return link ? <a href={link}>{formatNumber(here)}</a> : formatNumber(here);
         },
       },
       figure("came", "Entries", (line) =>
-        shown(line.way ? took(line.stage, line.way, figures) : own(line)?.entered, number),
+        formatOptional(line.way ? transitionCount(line.stage, line.way, figures) : own(line)?.entered, formatNumber),
       ),
-      figure("median", "Median", (line) => (line.way ? undefined : shown(own(line)?.median, days))),
-      figure("p90", "90% within", (line) => (line.way ? undefined : shown(own(line)?.p90, days))),
+      figure("median", "Median", (line) =>
+        line.way ? undefined : formatOptional(own(line)?.median, formatShortDuration),
+      ),
+      figure("p90", "90% within", (line) =>
+        line.way ? undefined : formatOptional(own(line)?.p90, formatShortDuration),
+      ),
     );
   }
   return (

@@ -7,10 +7,10 @@
 import type { Action, Journey, Path } from "../../document";
 
 /** The metric that the diagram's numbers and colours show. */
-export type Show = "customers" | "time" | "flow";
+export type DisplayedMetric = "customers" | "time" | "flow";
 
 /** The metrics of one stage. Unknown values are absent, and times are in seconds. */
-export interface StageFigures {
+export interface StageMetrics {
   here?: number;
   entered?: number;
   median?: number;
@@ -22,13 +22,13 @@ export interface StageFigures {
 /** What became of the messages of one action. */
 export type MessageCounts = Record<"sent" | "opened" | "clicked" | "skipped" | "failed", number>;
 
-export interface Figures {
+export interface DiagramMetrics {
   messages?: (stage: string, action: Action) => MessageCounts | undefined;
   /** How many have entered through each entry trigger with a limit, by its place. */
   entered?: ReadonlyMap<string, number>;
   /** How many have left by an exit rule, by its outcome, which may be blank. */
   exited?: ReadonlyMap<string, number>;
-  stages: ReadonlyMap<string, StageFigures>;
+  stages: ReadonlyMap<string, StageMetrics>;
   /**
    * Move counts between stages. `ways` splits a count by transition, keyed by its place in the journey, if available.
    */
@@ -36,31 +36,31 @@ export interface Figures {
 }
 
 /** The selection: a stage, and optionally one of its transitions by its number on the card. */
-export interface Chosen {
+export interface DiagramSelection {
   stage: string;
   way?: number;
 }
 
 /** An error or warning on a stage or one of its transitions. */
-export interface Mark extends Chosen {
+export interface ProblemMarker extends DiagramSelection {
   text: string;
   warning: boolean;
 }
 
 /** Where a test customer has been. */
-export interface Route {
+export interface TestRoute {
   /** The badge on the customer's current stage. */
   badge: string;
   /** In order; the customer is in the last one. */
   stages: readonly string[];
   /** The transitions that were taken. */
-  ways: readonly Chosen[];
+  ways: readonly DiagramSelection[];
 }
 
 /** Editing callbacks. Without them, the diagram is read-only. */
-export interface Edits {
+export interface EditCallbacks {
   /** Called when a new or existing transition is dragged to a stage. An undefined `to` asks for a new stage. */
-  connect: (from: Chosen, to: string | undefined) => void;
+  connect: (from: DiagramSelection, to: string | undefined) => void;
   /** Opens the form for an action, entry trigger or exit rule that was clicked. */
   reveal: (path: Path) => void;
   /** Receives the keys that the diagram does not use. Returns true if it handled the key. */
@@ -69,24 +69,24 @@ export interface Edits {
 
 export interface DrawingProps {
   journey: Journey;
-  show?: Show;
-  figures?: Figures;
+  show?: DisplayedMetric;
+  figures?: DiagramMetrics;
   /** Cards leave room for message counts, so that nothing moves when `figures` arrive. */
   counted?: boolean;
   /** Explains the counts, above the cards. */
   note?: string;
   /** `table` shows a row for each stage and transition in place of the diagram. */
   as?: "drawing" | "table";
-  selected?: Chosen;
-  onSelect?: (chosen: Chosen | undefined) => void;
+  selected?: DiagramSelection;
+  onSelect?: (chosen: DiagramSelection | undefined) => void;
   /** Called on Enter or a double click. */
-  onOpen?: (chosen: Chosen) => void;
+  onOpen?: (chosen: DiagramSelection) => void;
   /** The link from a stage's count to the list of those customers. */
   href?: (stage: string) => string;
   /** Highlighted, and followed as it grows. */
-  route?: Route;
-  marks?: readonly Mark[];
-  edits?: Edits;
+  route?: TestRoute;
+  marks?: readonly ProblemMarker[];
+  edits?: EditCallbacks;
   /** Dims the diagram, because the text no longer parses and this is its last valid state. */
   old?: boolean;
 }

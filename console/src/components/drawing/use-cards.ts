@@ -2,27 +2,27 @@
 import { useReactFlow } from "@xyflow/react";
 import { useCallback, useEffect, useMemo, useRef } from "react";
 import type { Stage } from "../../document";
-import { took } from "./figures";
+import { transitionCount } from "./figures";
 import type { CardNode } from "./card";
-import { type Card, END_HEIGHT, type Graph, WIDTH, bareCard } from "./graph";
+import { type Card, END_HEIGHT, type Graph, CARD_WIDTH, bareCard } from "./graph";
 import type { Layout, Pane } from "./layout";
-import type { Chosen, DrawingProps, Figures } from "./types";
-import { whole } from "./viewport";
+import type { DiagramSelection, DrawingProps, DiagramMetrics } from "./types";
+import { fitAllViewport } from "./viewport";
 
-const none: never[] = [];
+const EMPTY_LIST: never[] = [];
 
 /** How many customers took each transition, by its number. */
-export function countsOf(stage: Stage, figures: Figures | undefined): Map<number, number> {
+export function transitionCounts(stage: Stage, figures: DiagramMetrics | undefined): Map<number, number> {
   return new Map(
     stage.ways.flatMap((way) => {
-      const count = took(stage, way, figures);
+      const count = transitionCount(stage, way, figures);
       return count === undefined ? [] : [[way.number, count]];
     }),
   );
 }
 
 export function useCards(
-  { journey, show = "customers", figures, selected, href, route, marks = none }: DrawingProps,
+  { journey, show = "customers", figures, selected, href, route, marks = EMPTY_LIST }: DrawingProps,
   graph: Graph,
   layout: Layout | undefined,
   pane: Pane | undefined,
@@ -47,10 +47,10 @@ export function useCards(
         id: name,
         type: "card",
         position: at,
-        width: WIDTH,
+        width: CARD_WIDTH,
         height: card.height,
         // Without this, React Flow forgets the handles whenever a card's data changes, and a drag in progress misses them.
-        measured: { width: WIDTH, height: card.height },
+        measured: { width: CARD_WIDTH, height: card.height },
         data: {
           card,
           figures: own,
@@ -58,7 +58,7 @@ export function useCards(
           role:
             name === journey.stages[0]?.name ? "First stage" : graph.starts.includes(name) ? "Entry stage" : "Stage",
           messages: card.actions.map((action) => figures?.messages?.(name, action)),
-          counts: countsOf(card.stage, figures),
+          counts: transitionCounts(card.stage, figures),
           heat: heats.get(name) ?? 0,
           show,
           marks: marks.filter((m) => m.stage === name),
@@ -79,8 +79,8 @@ export function useCards(
     const stage = graph.ends.find((e) => !e.card && e.stage.name === selected?.stage)?.stage;
     if (!stage || !layout || !pane) return undefined;
     const card = bareCard(stage);
-    const { x, y, zoom } = flow.viewportInitialized ? flow.getViewport() : whole(layout, pane);
-    const corner = { x: (pane.width - 16 - x) / zoom - WIDTH, y: (pane.height - 32 - y) / zoom - END_HEIGHT };
+    const { x, y, zoom } = flow.viewportInitialized ? flow.getViewport() : fitAllViewport(layout, pane);
+    const corner = { x: (pane.width - 16 - x) / zoom - CARD_WIDTH, y: (pane.height - 32 - y) / zoom - END_HEIGHT };
     return { card, at: corner };
   }, [graph, layout, selected?.stage, flow, pane]);
 
@@ -92,7 +92,7 @@ export function useCards(
     });
   }, [graph, layout, cardNode]);
   const boxes = useMemo(
-    () => cards.map(({ position, height = 0 }) => ({ ...position, width: WIDTH, height })),
+    () => cards.map(({ position, height = 0 }) => ({ ...position, width: CARD_WIDTH, height })),
     [cards],
   );
   // Only the selected card gets new data, so the others do not render again.
@@ -108,14 +108,14 @@ export function useCards(
 }
 
 /** Card handlers with stable identities, so that cards do not render again whenever the page does. */
-export function useCardHandlers(choose: (chosen: Chosen) => void, { onOpen, edits }: DrawingProps) {
+export function useCardHandlers(choose: (chosen: DiagramSelection) => void, { onOpen, edits }: DrawingProps) {
   const editable = edits !== undefined;
   const newest = useRef({ choose, onOpen });
   useEffect(() => {
     newest.current = { choose, onOpen };
   });
-  const chooseCard = useCallback((chosen: Chosen) => newest.current.choose(chosen), []);
-  const openCard = useCallback((chosen: Chosen) => newest.current.onOpen?.(chosen), []);
+  const chooseCard = useCallback((chosen: DiagramSelection) => newest.current.choose(chosen), []);
+  const openCard = useCallback((chosen: DiagramSelection) => newest.current.onOpen?.(chosen), []);
   const revealPath = edits?.reveal;
   return useMemo(
     () => ({ choose: chooseCard, open: openCard, reveal: revealPath, edits: editable }),

@@ -1,9 +1,9 @@
 import { useEffect, useMemo, useState } from "react";
 import type { Graph } from "./graph";
-import { type Layout, type Pane, adapted } from "./layout";
-import { laidOut, layOut } from "./worker";
+import { type Layout, type Pane, adaptLayout } from "./layout";
+import { cachedLayout, layOut } from "./worker";
 
-export interface Laid {
+export interface LayoutState {
   /** Undefined until the first layout has been computed. */
   layout: Layout | undefined;
   /** False while a newer layout is being computed. */
@@ -14,23 +14,23 @@ export interface Laid {
  * The layout of a graph. While a new one is computed, the old one is adapted to include new stages. The layout is
  * frozen while the user drags an arrow (`drawing`), so that the drop target does not move.
  */
-export function useLayout(graph: Graph, now: Pane | undefined, drawing: boolean): Laid {
+export function useLayout(graph: Graph, now: Pane | undefined, drawing: boolean): LayoutState {
   // Keep the pane's initial size, so that resizing does not rearrange the cards.
   const [pane, setPane] = useState(now);
   if (!pane && now) setPane(now);
   const [latest, setLatest] = useState<Layout>();
   useEffect(() => {
-    if (!pane || laidOut(graph, pane)) return undefined;
+    if (!pane || cachedLayout(graph, pane)) return undefined;
     const control = new AbortController();
     void layOut(graph, pane, control.signal).then((layout) => {
       if (layout && !control.signal.aborted) setLatest(layout);
     });
     return () => control.abort();
   }, [graph, pane]);
-  const ready = pane && laidOut(graph, pane);
+  const ready = pane && cachedLayout(graph, pane);
   const [shown, setShown] = useState<Layout>();
   if (ready && shown !== ready && !drawing) setShown(ready);
   const base = drawing ? (shown ?? latest) : (ready ?? shown ?? latest);
-  const layout = useMemo(() => base && adapted(graph, base), [graph, base]);
+  const layout = useMemo(() => base && adaptLayout(graph, base), [graph, base]);
   return { layout, settled: ready !== undefined && base === ready };
 }

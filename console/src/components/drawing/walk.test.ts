@@ -1,25 +1,27 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { read } from "../../document";
-import type { Chosen } from "./types";
-import { step } from "./walk";
+import { parseJourney } from "../../document";
+import type { DiagramSelection } from "./types";
+import { moveSelection } from "./walk";
 
-const reading = read(readFileSync(new URL("../../../../examples/colour/journey.yaml", import.meta.url), "utf8"));
+const reading = parseJourney(
+  readFileSync(new URL("../../../../examples/colour/journey.yaml", import.meta.url), "utf8"),
+);
 if (!("journey" in reading)) throw new Error("no journey");
 const { journey } = reading;
 
 function walk(keys: string[]): string[] {
-  let chosen: Chosen | undefined;
+  let chosen: DiagramSelection | undefined;
   const trail: string[] = [];
   return keys.map((key) => {
-    const next = step(journey, chosen, key.replace("Shift ", ""), key.startsWith("Shift "), trail);
+    const next = moveSelection(journey, chosen, key.replace("Shift ", ""), key.startsWith("Shift "), trail);
     if (chosen && next?.stage !== chosen.stage) trail.push(chosen.stage);
     chosen = next;
     return `${chosen?.stage} ${chosen?.way ?? ""}`.trim();
   });
 }
 
-test("arrow keys walk the journey", () => {
+test("arrow keys move the selection through a journey", () => {
   expect(
     walk([
       "ArrowDown",
@@ -45,11 +47,11 @@ test("arrow keys walk the journey", () => {
   ]);
 });
 
-test("without a choice they begin at an end", () => {
+test("without a selection, navigation starts at the first or last stage", () => {
   expect([walk(["End"]), walk(["ArrowRight"])]).toEqual([["expired"], ["applied"]]);
 });
 
-test("with Shift they walk the ways of a stage, and right follows the chosen one", () => {
+test("Shift with an arrow key selects a stage's transitions, and Right follows the selected one", () => {
   expect(
     walk([
       "Home",

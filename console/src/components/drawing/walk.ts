@@ -1,32 +1,33 @@
 // Walking through a journey with the arrow keys.
-import type { Chosen } from "./types";
+import type { DiagramSelection } from "./types";
 
 /** A journey, or any other graph with named nodes and numbered edges. */
-export interface Walked {
+export interface NavigableGraph {
   readonly stages: readonly { name: string; ways: readonly { number: number; to: string }[] }[];
 }
 
-const find = (journey: Walked, chosen: Chosen | undefined) => journey.stages.find((s) => s.name === chosen?.stage);
+const selectedStage = (journey: NavigableGraph, chosen: DiagramSelection | undefined) =>
+  journey.stages.find((s) => s.name === chosen?.stage);
 
 /**
  * The selection after an arrow key. Up and Down step through the stages in source order, or with Shift through the
  * stage's transitions. Right follows the selected or first transition, and Left goes back.
  */
-export function step(
-  journey: Walked,
-  chosen: Chosen | undefined,
+export function moveSelection(
+  journey: NavigableGraph,
+  chosen: DiagramSelection | undefined,
   key: string,
   shift: boolean,
   trail: readonly string[],
-): Chosen | undefined {
+): DiagramSelection | undefined {
   const { stages } = journey;
-  const stage = find(journey, chosen);
+  const stage = selectedStage(journey, chosen);
   if (!stage || !chosen) {
     const begin = key === "End" ? stages.at(-1) : stages[0];
     return begin && { stage: begin.name };
   }
   const index = stages.indexOf(stage);
-  const other = (at: number): Chosen => ({
+  const other = (at: number): DiagramSelection => ({
     stage: stages[Math.max(0, Math.min(stages.length - 1, at))]?.name ?? stage.name,
   });
   if (shift && (key === "ArrowDown" || key === "ArrowUp")) {

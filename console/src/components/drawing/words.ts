@@ -1,5 +1,5 @@
 import type { Action, Trigger } from "../../document";
-import { decimal, number } from "../../format/numbers";
+import { formatDecimal, formatNumber } from "../../format/numbers";
 import type { IconName } from "../icon";
 import type { MessageCounts } from "./types";
 
@@ -12,11 +12,11 @@ export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
 };
 
 /** A time in one unit, so that cards can be compared: "5.6 d". */
-export function days(seconds: number): string {
-  if (seconds >= 86_400 * 0.1) return `${decimal(seconds / 86_400)} d`;
-  if (seconds >= 3_600 * 0.5) return `${decimal(seconds / 3_600)} h`;
-  if (seconds >= 60) return `${decimal(seconds / 60)} min`;
-  return `${decimal(seconds)} s`;
+export function formatShortDuration(seconds: number): string {
+  if (seconds >= 86_400 * 0.1) return `${formatDecimal(seconds / 86_400)} d`;
+  if (seconds >= 3_600 * 0.5) return `${formatDecimal(seconds / 3_600)} h`;
+  if (seconds >= 60) return `${formatDecimal(seconds / 60)} min`;
+  return `${formatDecimal(seconds)} s`;
 }
 
 /** The counts that apply to a kind of action. */
@@ -28,7 +28,7 @@ export function actionWords({ label, timing, kind }: Action, counts?: MessageCou
   const words = timing === undefined ? label : `${label}, ${timing}`;
   return counts
     ? `${words} (${countNames(kind)
-        .map((name) => `${number(counts[name])} ${name}`)
+        .map((name) => `${formatNumber(counts[name])} ${name}`)
         .join(", ")})`
     : words;
 }

@@ -24,11 +24,11 @@ import {
 import { type Ref, useEffect, useImperativeHandle, useRef } from "react";
 import type { Change, Span } from "../../document";
 import style from "./editor.module.css";
-import { look } from "./look";
-import type { Complete } from "./writing";
+import { editorTheme } from "./look";
+import type { Completer } from "./writing";
 
 /** An error or warning in the text, with advice on fixing it. */
-export interface Remark extends Span {
+export interface EditorProblem extends Span {
   message: string;
   help: string;
   warning: boolean;
@@ -64,16 +64,16 @@ interface EditorProps {
   onText: (current: TextState) => void;
   /** Called when the user moves the cursor. */
   onCursor: (offset: number) => void;
-  remarks: readonly Remark[];
-  complete: Complete;
+  remarks: readonly EditorProblem[];
+  complete: Completer;
 }
 
-const lit = StateEffect.define<Span[]>();
-const marked = StateEffect.define<Span | undefined>();
+const setHighlightedSpans = StateEffect.define<Span[]>();
+const setMarkedSpan = StateEffect.define<Span | undefined>();
 /** Changes and selections that come from another view. */
-const foreign = Annotation.define<boolean>();
+const externalChange = Annotation.define<boolean>();
 
-function linesOf(state: EditorState, spans: readonly Span[], name: string): DecorationSet {
+function lineDecorations(state: EditorState, spans: readonly Span[], name: string): DecorationSet {
   const starts = new Set<number>();
   for (const { from, to } of spans) {
     const last = state.doc.lineAt(Math.min(to, state.doc.length)).number;
@@ -83,11 +83,12 @@ function linesOf(state: EditorState, spans: readonly Span[], name: string): Deco
   return Decoration.set([...starts].toSorted((a, b) => a - b).map((at) => Decoration.line({ class: name }).range(at)));
 }
 
-const litLines = StateField.define<DecorationSet>({
+const highlightedLines = StateField.define<DecorationSet>({
   create: () => Decoration.none,
   update: (value, transaction) =>
     transaction.effects.reduce(
-      (now, effect) => (effect.is(lit) ? linesOf(transaction.state, effect.value, "cm-changed") : now),
+      (now, effect) =>
+        effect.is(setHighlightedSpans) ? lineDecorations(transaction.state, effect.value, "cm-changed") : now,
       value.map(transaction.changes),
     ),
   provide: (field) => EditorView.decorations.from(field),
@@ -98,13 +99,15 @@ const markedLines = StateField.define<DecorationSet>({
   update: (value, transaction) =>
     transaction.effects.reduce(
       (now, effect) =>
-        effect.is(marked) ? linesOf(transaction.state, effect.value ? [effect.value] : [], "cm-chosen") : now,
+        effect.is(setMarkedSpan)
+          ? lineDecorations(transaction.state, effect.value ? [effect.value] : [], "cm-chosen")
+          : now,
       value.map(transaction.changes),
     ),
   provide: (field) => EditorView.decorations.from(field),
 });
 
-function diagnosticOf({ from, to, message, help, warning }: Remark, length: number): Diagnostic {
+function diagnosticOf({ from, to, message, help, warning }: EditorProblem, length: number): Diagnostic {
   return {
     from: Math.min(from, length),
     to: Math.min(Math.max(from, to), length),
@@ -152,12 +155,12 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
           history(),
           drawSelection(),
           keymap.of([...defaultKeymap, ...historyKeymap]),
-          look,
-          litLines,
+          editorTheme,
+          highlightedLines,
           markedLines,
           EditorView.contentAttributes.of({ "aria-label": first.current.label, tabindex: "0" }),
           EditorView.updateListener.of((update) => {
-            const own = update.transactions.every((t) => t.annotation(foreign) === undefined);
+            const own = update.transactions.every((t) => t.annotation(externalChange) === undefined);
             if (update.docChanged) {
               calls.current.onText({
                 text: update.state.doc.toString(),
@@ -177,8 +180,8 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
     // Completion and search are loaded when the editor first gets the focus.
     const help = () =>
       import("./writing").then(
-        ({ writing }) => {
-          const extension = writing((text, offset) => calls.current.complete(text, offset));
+        ({ editingExtensions }) => {
+          const extension = editingExtensions((text, offset) => calls.current.complete(text, offset));
           if (view.current === editor) editor.dispatch({ effects: StateEffect.appendConfig.of(extension) });
         },
         () => undefined,
@@ -224,9 +227,9 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
         set.iterChangedRanges((_a, _b, from, to) => spans.push({ from, to }));
         editor.dispatch({
           changes: set,
-          effects: lit.of(spans),
+          effects: setHighlightedSpans.of(spans),
           annotations: [
-            foreign.of(true),
+            externalChange.of(true),
             // CodeMirror always merges a composition event into the previous undo step.
             ...(join
               ? [Transaction.userEvent.of("input.type.compose")]
@@ -239,7 +242,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
           editor.dispatch({ effects: EditorView.scrollIntoView(line.from, { y: "nearest", yMargin: 40 }) });
         }
         clearTimeout(timer.current);
-        timer.current = setTimeout(() => editor.dispatch({ effects: lit.of([]) }), 1_000);
+        timer.current = setTimeout(() => editor.dispatch({ effects: setHighlightedSpans.of([]) }), 1_000);
       },
       reveal: ({ from, to }, focus = false) => {
         const editor = view.current;
@@ -251,11 +254,11 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
             y: to - from > 1_500 ? "start" : "nearest",
             yMargin: 60,
           }),
-          annotations: foreign.of(true),
+          annotations: externalChange.of(true),
         });
         if (focus) editor.focus();
       },
-      mark: (span) => view.current?.dispatch({ effects: marked.of(span) }),
+      mark: (span) => view.current?.dispatch({ effects: setMarkedSpan.of(span) }),
       undo: () => view.current && undo(view.current),
       redo: () => view.current && redo(view.current),
       focus: () => view.current?.focus(),

@@ -1,1 +1,1 @@
-export { Editor, type EditorHandle, type Remark, type TextState } from "./editor";
+export { Editor, type EditorHandle, type EditorProblem, type TextState } from "./editor";

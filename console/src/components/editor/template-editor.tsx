@@ -5,7 +5,7 @@ import { Compartment, Transaction } from "@codemirror/state";
 import { EditorView, keymap } from "@codemirror/view";
 import { type RefObject, useEffectEvent, useLayoutEffect, useRef } from "react";
 import type { FieldGroup } from "../field-picker";
-import { look } from "./look";
+import { editorTheme } from "./look";
 import { completeField, highlighting } from "./template-language";
 
 interface TemplateEditorProps {
@@ -54,7 +54,7 @@ export function TemplateEditor({
           ".cm-content": { minHeight: `${latest().rows * 1.25 + 1}rem` },
           ".cm-line": { padding: "0 10px" },
         }),
-        look,
+        editorTheme,
         attributeSlot.of([]),
         EditorView.updateListener.of(({ transactions, state }) => {
           if (transactions.some((one) => one.docChanged && !one.annotation(Transaction.remote)))

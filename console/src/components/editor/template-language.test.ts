@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { completeField } from "./template-language";
 
 /** The text after accepting the suggestion at `^`, if there is one. */
-function completed(text: string) {
+function acceptSuggestion(text: string) {
   const pos = text.indexOf("^");
   let state = EditorState.create({ doc: text.replace("^", "") });
   const found = completeField(new CompletionContext(state, pos, false), [
@@ -29,4 +29,6 @@ test.each([
   ["{{ round | ce^", undefined],
   ['{{ round | default: "in ci^', undefined],
   ["{% c^", undefined],
-])("completing %s", (text, expected) => expect(completed(text)).toBe(expected));
+])("accepting a suggestion in %s gives the expected text", (text, expected) =>
+  expect(acceptSuggestion(text)).toBe(expected),
+);

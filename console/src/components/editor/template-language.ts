@@ -3,7 +3,7 @@ import type { CompletionContext, CompletionResult } from "@codemirror/autocomple
 import { Decoration, EditorView, MatchDecorator, ViewPlugin, type ViewUpdate } from "@codemirror/view";
 import { type FieldGroup, placeholderOf } from "../field-picker";
 
-function mark(name: string, regexp: RegExp) {
+function highlightMatches(name: string, regexp: RegExp) {
   const matcher = new MatchDecorator({ regexp, decoration: Decoration.mark({ class: `cm-${name}` }) });
   return ViewPlugin.define(
     (view) => ({
@@ -18,10 +18,10 @@ function mark(name: string, regexp: RegExp) {
 
 /** Earlier marks nest inside later ones, so a field keeps its colour within a link. */
 export const highlighting = [
-  mark("field", /\{\{.*?\}\}/g),
-  mark("logic", /\{%.*?%\}/g),
-  mark("markup", /<\/?[a-z!][^<>]*>|!?\[[^[\]]*\]\([^)]*\)(?:\{\.button\})?/gi),
-  mark("strong", /^#{1,6} .*|\*\*[^*]+\*\*/g),
+  highlightMatches("field", /\{\{.*?\}\}/g),
+  highlightMatches("logic", /\{%.*?%\}/g),
+  highlightMatches("markup", /<\/?[a-z!][^<>]*>|!?\[[^[\]]*\]\([^)]*\)(?:\{\.button\})?/gi),
+  highlightMatches("strong", /^#{1,6} .*|\*\*[^*]+\*\*/g),
   EditorView.theme({
     ".cm-field": { color: "var(--accent)", backgroundColor: "var(--chosen)", borderRadius: "3px" },
     ".cm-logic": { color: "var(--held)" },

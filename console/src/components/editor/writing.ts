@@ -11,11 +11,17 @@ import { Prec } from "@codemirror/state";
 import { keymap } from "@codemirror/view";
 import type { Completion as Found } from "../../document/complete";
 
-const kinds = { key: "property", stage: "class", endpoint: "constant", signal: "variable", word: "keyword" } as const;
+const completionTypes = {
+  key: "property",
+  stage: "class",
+  endpoint: "constant",
+  signal: "variable",
+  word: "keyword",
+} as const;
 
-export type Complete = (text: string, offset: number) => Promise<Found | undefined>;
+export type Completer = (text: string, offset: number) => Promise<Found | undefined>;
 
-export function writing(complete: Complete) {
+export function editingExtensions(complete: Completer) {
   const source: CompletionSource = async (context) => {
     const found = await complete(context.state.doc.toString(), context.pos);
     if (
@@ -30,7 +36,7 @@ export function writing(complete: Complete) {
       options: found.options.map(({ text, about, kind }): Completion => ({
         label: text,
         detail: about,
-        type: kinds[kind],
+        type: completionTypes[kind],
         apply: kind === "key" ? `${text}: ` : text,
       })),
       validFor: /^[\w.]*$/,

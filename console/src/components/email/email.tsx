@@ -1,8 +1,8 @@
 // A rendered email: its headers, and its HTML or plain-text part.
 import { Fragment, useEffect, useState } from "react";
-import { many } from "../../format/numbers";
-import { Choice } from "../field";
-import { Quiet } from "../text";
+import { pluralise } from "../../format/numbers";
+import { ChoiceGroup } from "../field";
+import { MutedText } from "../text";
 import style from "./email.module.css";
 import { showEmail } from "./inert";
 
@@ -35,7 +35,9 @@ function HtmlPart({ html }: { html: string }) {
         onLoad={({ currentTarget }) => setLoaded({ frame: currentTarget.contentWindow })}
       />
       {blocked > 0 && (
-        <Quiet>{many(blocked, "remote image")} not shown: the console loads nothing from other sites.</Quiet>
+        <MutedText>
+          {pluralise(blocked, "remote image")} not shown: the console loads nothing from other sites.
+        </MutedText>
       )}
     </>
   );
@@ -69,7 +71,7 @@ export function EmailView({ email }: { email: RenderedEmail }) {
         </dl>
         {html !== undefined && text !== undefined && (
           <div>
-            <Choice label="Part" value={chosen} options={parts} choose={choose} />
+            <ChoiceGroup label="Part" value={chosen} options={parts} choose={choose} />
           </div>
         )}
       </div>

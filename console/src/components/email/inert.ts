@@ -3,54 +3,54 @@
 // The policy forbids inline styles, and a frame inherits it. Styles are therefore hidden from the parser and applied through the
 // CSSOM, which the policy allows. Only known elements and attributes are copied; the frame's sandbox is the second line of defence.
 
-let parsing: string | undefined;
+let htmlBeingParsed: string | undefined;
 
 /** For the Trusted Types policy: only the empty frame and the email being parsed may become markup. */
 export function emailHtml(html: string): string {
-  if (html === "" || html === parsing) return html;
+  if (html === "" || html === htmlBeingParsed) return html;
   throw new TypeError("the console does not turn text into markup");
 }
 
 /** A private-use character that renames `style` and event attributes while they are parsed, so that the policy has nothing to report. */
-const mark = "\uF8F0";
-const unmark = (text: string) => text.replaceAll(mark, "");
+const ATTRIBUTE_MARKER = "\uF8F0";
+const unmark = (text: string) => text.replaceAll(ATTRIBUTE_MARKER, "");
 
 function parse(html: string): Document {
   // <noembed> holds raw text, as <style> does, but is not a style sheet.
-  parsing = html
+  htmlBeingParsed = html
     .replaceAll(/(<\/?)style\b/gi, "$1noembed")
-    .replaceAll(/\b(?:style|on[a-z]{3,30})(?=\s*=)/gi, `$&${mark}`);
+    .replaceAll(/\b(?:style|on[a-z]{3,30})(?=\s*=)/gi, `$&${ATTRIBUTE_MARKER}`);
   try {
-    return new DOMParser().parseFromString(parsing, "text/html");
+    return new DOMParser().parseFromString(htmlBeingParsed, "text/html");
   } finally {
-    parsing = undefined;
+    htmlBeingParsed = undefined;
   }
 }
 
-const words = (text: string) => new Set(text.trim().split(/\s+/));
+const wordSet = (text: string) => new Set(text.trim().split(/\s+/));
 
-const elements =
-  words(`a abbr address article b big blockquote br caption center cite code col colgroup dd del div dl dt em
+const allowedElements =
+  wordSet(`a abbr address article b big blockquote br caption center cite code col colgroup dd del div dl dt em
   figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr i img ins kbd li main mark ol p pre q s section small span strike strong
   sub sup table tbody td tfoot th thead tr tt u ul wbr`);
 
 /** Left out with their content. Any other unknown element is replaced by its content. */
-const dropped = words("script noembed template title iframe object svg math");
+const droppedElements = wordSet("script noembed template title iframe object svg math");
 
-const attributes =
-  words(`align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden id lang role
+const allowedAttributes =
+  wordSet(`align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden id lang role
   rowspan size span start title type valign width`);
 
 /** The path of an uploaded picture. Every node serves it, whatever the public URL is. */
-const UPLOADED = /\/mail\/i\/[\w-]+\/[\da-f]{32}\/[\w-]+\.\w+\?v=\d+$/;
+const UPLOADED_PICTURE_PATH = /\/mail\/i\/[\w-]+\/[\da-f]{32}\/[\w-]+\.\w+\?v=\d+$/;
 
 function copyAttributes(from: Element, to: HTMLElement) {
   for (const { name, value: marked } of from.attributes) {
     const value = unmark(marked);
-    const uploaded = name === "src" || name === "background" ? UPLOADED.exec(value)?.[0] : undefined;
+    const uploaded = name === "src" || name === "background" ? UPLOADED_PICTURE_PATH.exec(value)?.[0] : undefined;
     if (uploaded) to.setAttribute(name, uploaded);
-    else if (name === `style${mark}`) to.style.cssText = value;
-    else if (attributes.has(name)) to.setAttribute(name, value);
+    else if (name === `style${ATTRIBUTE_MARKER}`) to.style.cssText = value;
+    else if (allowedAttributes.has(name)) to.setAttribute(name, value);
     else if (name === "src" && to.localName === "img" && /^data:image\//i.test(value)) to.setAttribute(name, value);
     else if (name === "href" && to.localName === "a" && /^(https?|mailto|tel):/i.test(value.trim())) {
       to.setAttribute(name, value);
@@ -66,8 +66,8 @@ const isTrackingPixel = (element: Element) =>
 function copyChildren(from: Node, to: HTMLElement) {
   for (const child of from.childNodes) {
     if (child.nodeType === Node.TEXT_NODE) to.append(unmark(child.textContent ?? ""));
-    if (!(child instanceof Element) || dropped.has(child.localName) || isTrackingPixel(child)) continue;
-    if (elements.has(child.localName)) {
+    if (!(child instanceof Element) || droppedElements.has(child.localName) || isTrackingPixel(child)) continue;
+    if (allowedElements.has(child.localName)) {
       const copy = to.appendChild(to.ownerDocument.createElement(child.localName));
       copyAttributes(child, copy);
       copyChildren(child, copy);
@@ -76,7 +76,8 @@ function copyChildren(from: Node, to: HTMLElement) {
 }
 
 /** What a mail client supplies when the message says nothing. */
-const defaults = "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
+const defaultStyles =
+  "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
 
 /** Stands in for a remote image, which would otherwise look broken. */
 const placeholder = `data:image/svg+xml,${encodeURIComponent(
@@ -90,7 +91,7 @@ export function showEmail(html: string, frame: Window): number {
   const source = parse(html);
   const { document: target, CSSStyleSheet: Sheet } = frame as typeof window;
   const css = [...source.querySelectorAll("noembed")].map((element) => unmark(element.textContent));
-  target.adoptedStyleSheets = [defaults, ...css].map((text) => {
+  target.adoptedStyleSheets = [defaultStyles, ...css].map((text) => {
     const sheet = new Sheet();
     sheet.replaceSync(text);
     return sheet;

@@ -1,16 +1,16 @@
 // The alerts that are firing or have recently resolved, and their settings.
 import { useState } from "react";
-import { go, Link, useRoute, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, useRoute, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
-  Choice,
+  ChoiceGroup,
   type Column,
-  Empty,
+  EmptyState,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
   Time,
@@ -21,7 +21,7 @@ import {
   Alerts,
   type AlertSettingsResponse,
   alertTitle,
-  placeOf,
+  alertRoute,
   stalledJourneys,
 } from "../../api/journeys/alerts";
 import { useTitles } from "../../api/journeys/titles";
@@ -43,7 +43,7 @@ function Status({ resolvedAt, recovering }: Alert) {
 function Notifications({ notifications }: Alert) {
   const hasResolved = notifications.some(({ resolved }) => resolved);
   const latest = [...notifications.entries()].filter(([, { resolved }]) => resolved === hasResolved);
-  if (latest.length === 0) return <Quiet>Nobody</Quiet>;
+  if (latest.length === 0) return <MutedText>Nobody</MutedText>;
   return (
     <span className={style.lines}>
       {latest.map(([at, notification]) => (
@@ -70,7 +70,7 @@ function AlertTable({
       main: true,
       render: (alert) => (
         <span className={style.lines}>
-          <Link to={placeOf(alert)}>{alertTitle(alert, titles)}</Link>
+          <Link to={alertRoute(alert)}>{alertTitle(alert, titles)}</Link>
           <span className={style.description}>{alert.description}</span>
         </span>
       ),
@@ -101,7 +101,7 @@ interface ListProps {
   adjust: (key: RuleKey) => void;
 }
 
-function List({ workspace, settings, adjust }: ListProps) {
+function AlertList({ workspace, settings, adjust }: ListProps) {
   const read = useRead(Alerts.method.list, { workspace, includeResolved: true });
   const all = read.data?.alerts ?? [];
   const firing = all.filter(({ resolvedAt }) => resolvedAt === undefined);
@@ -117,25 +117,25 @@ function List({ workspace, settings, adjust }: ListProps) {
           )
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {() =>
             firing.length > 0 ? (
               <AlertTable alerts={firing} adjust={adjust} />
             ) : (
-              <Empty icon="bell" title="No alerts are firing">
+              <EmptyState icon="bell" title="No alerts are firing">
                 Sojourn watches for stalled customers, signals that stop arriving, failing actions and frequent manual
                 moves.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {resolved.length > 0 && (
         <Panel title="Recently resolved" flush>
           <AlertTable alerts={resolved} resolved adjust={adjust} />
         </Panel>
       )}
-      <AsCommand>sojourn alert list --all</AsCommand>
+      <CliEquivalent>sojourn alert list --all</CliEquivalent>
     </>
   );
 }
@@ -146,28 +146,28 @@ export default function AlertsPage({ place }: { place: Extract<WorkspaceRoute, {
   const [rule, setRule] = useState<RuleKey | "new">();
   return (
     <Page title="Alerts" named="Alerts">
-      <Choice
+      <ChoiceGroup
         label="View"
         value={place.settings ? "settings" : "alerts"}
         options={[
           ["alerts", "Alerts"],
           ["settings", "Rules and recipients"],
         ]}
-        choose={(view) => go({ workspace, page: "alerts", settings: view === "settings" || undefined })}
+        choose={(view) => navigate({ workspace, page: "alerts", settings: view === "settings" || undefined })}
       />
       {place.settings ? (
-        <Shown read={read}>
+        <ReadResult read={read}>
           {(current) => (
             <>
               <Recipients workspace={workspace} current={current} />
               <Rules workspace={workspace} current={current} edit={setRule} />
               <WatchedSignals workspace={workspace} current={current} edit={setRule} />
-              <AsCommand>sojourn alert settings</AsCommand>
+              <CliEquivalent>sojourn alert settings</CliEquivalent>
             </>
           )}
-        </Shown>
+        </ReadResult>
       ) : (
-        <List workspace={workspace} settings={read.data} adjust={setRule} />
+        <AlertList workspace={workspace} settings={read.data} adjust={setRule} />
       )}
       {rule && read.data && (
         <RuleDialog

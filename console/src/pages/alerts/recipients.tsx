@@ -4,18 +4,18 @@ import { useState } from "react";
 import {
   Button,
   type Column,
-  Empty,
+  EmptyState,
   ErrorBox,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
   Table,
   Tag,
   TextField,
   useWrite,
 } from "../../components";
-import { bind } from "../../components/submit";
-import { change, Journeys, useRead } from "../../api";
+import { bindInput } from "../../components/submit";
+import { callWrite, Journeys, useRead } from "../../api";
 import {
   type AlertNotification,
   type AlertRecipient,
@@ -27,17 +27,17 @@ import style from "./alerts.module.css";
 import { SaveDialog, type SettingsProps } from "./save";
 
 /** Stands for the notification's text in an operation's inputs. */
-const text = "{{ text }}";
+const TEXT_PLACEHOLDER = "{{ text }}";
 
 function nameOf({ email, endpoint, operation, inputs }: AlertRecipient): string {
-  const details = [operation, ...Object.values(inputs)].filter((part) => part !== "" && part !== text);
+  const details = [operation, ...Object.values(inputs)].filter((part) => part !== "" && part !== TEXT_PLACEHOLDER);
   return email || `Endpoint ${endpoint}${details.length > 0 ? ` (${details.join(", ")})` : ""}`;
 }
 
 const isSame = (a: AlertRecipient, b: AlertRecipient | undefined) =>
   b !== undefined && equals(AlertRecipientSchema, a, b);
 
-function Result({ state, attempts, error }: AlertNotification) {
+function NotificationResult({ state, attempts, error }: AlertNotification) {
   if (state === NotificationState.SENT) {
     return (
       <Tag tone="good" icon="check">
@@ -46,13 +46,13 @@ function Result({ state, attempts, error }: AlertNotification) {
     );
   }
   const isPending = state === NotificationState.PENDING;
-  if (isPending && attempts === 0) return <Quiet>Sending…</Quiet>;
+  if (isPending && attempts === 0) return <MutedText>Sending…</MutedText>;
   return (
     <>
       <Tag tone={state === NotificationState.FAILED ? "bad" : "warn"} icon="warning">
         {isPending ? "Retrying" : "Not sent"}
       </Tag>{" "}
-      <Quiet>{error}</Quiet>
+      <MutedText>{error}</MutedText>
     </>
   );
 }
@@ -60,7 +60,7 @@ function Result({ state, attempts, error }: AlertNotification) {
 export function NotificationStatus({ notification }: { notification: AlertNotification }) {
   return (
     <span>
-      {notification.recipient && nameOf(notification.recipient)} <Result {...notification} />
+      {notification.recipient && nameOf(notification.recipient)} <NotificationResult {...notification} />
     </span>
   );
 }
@@ -70,7 +70,7 @@ function AddDialog(props: SettingsProps & { close: () => void }) {
   const [endpoint, setEndpoint] = useState("");
   const [email, setEmail] = useState("");
   const [chosen, setChosen] = useState("");
-  const [values, setValues] = useState<Record<string, string>>({ text });
+  const [values, setValues] = useState<Record<string, string>>({ text: TEXT_PLACEHOLDER });
   const operations = known?.operations.filter((one) => one.endpoint === endpoint) ?? [];
   const operation = operations.find(({ name }) => name === chosen) ?? operations[0];
   const inputs = (operation?.inputs ?? []).map(({ name }) => [name, values[name] ?? ""] as const);
@@ -84,7 +84,7 @@ function AddDialog(props: SettingsProps & { close: () => void }) {
       verb="Add recipient"
       edit={(settings) => settings.recipients.push(create(AlertRecipientSchema, recipient))}
     >
-      <SelectField label="Send to" {...bind(endpoint, setEndpoint)}>
+      <SelectField label="Send to" {...bindInput(endpoint, setEndpoint)}>
         <option value="">An email address</option>
         {known?.endpoints.map(({ name }) => (
           <option key={name} value={name}>
@@ -93,10 +93,10 @@ function AddDialog(props: SettingsProps & { close: () => void }) {
         ))}
       </SelectField>
       {endpoint === "" && (
-        <TextField label="Email address" type="email" required data-first {...bind(email, setEmail)} />
+        <TextField label="Email address" type="email" required data-first {...bindInput(email, setEmail)} />
       )}
       {operation && (
-        <SelectField label="Operation" hint={operation.description} {...bind(operation.name, setChosen)}>
+        <SelectField label="Operation" hint={operation.description} {...bindInput(operation.name, setChosen)}>
           {operations.map(({ name }) => (
             <option key={name}>{name}</option>
           ))}
@@ -108,10 +108,10 @@ function AddDialog(props: SettingsProps & { close: () => void }) {
           label={optional ? `${name} (optional)` : name}
           hint={description}
           required={!optional}
-          {...bind(values[name] ?? "", (value) => setValues({ ...values, [name]: value }))}
+          {...bindInput(values[name] ?? "", (value) => setValues({ ...values, [name]: value }))}
         />
       ))}
-      {operation && <Quiet>In any input, {text} stands for the text of the notification.</Quiet>}
+      {operation && <MutedText>In any input, {TEXT_PLACEHOLDER} stands for the text of the notification.</MutedText>}
     </SaveDialog>
   );
 }
@@ -123,7 +123,7 @@ export function Recipients(props: SettingsProps) {
   const [results, setResults] = useState<AlertNotification[]>([]);
   const test = useWrite(async () => {
     setResults([]);
-    setResults((await change(Alerts.method.sendTest, { workspace: props.workspace }, 30_000)).notifications);
+    setResults((await callWrite(Alerts.method.sendTest, { workspace: props.workspace }, 30_000)).notifications);
   });
   const columns: Column<AlertRecipient>[] = [
     { key: "name", title: "Recipient", main: true, render: nameOf },
@@ -132,7 +132,7 @@ export function Recipients(props: SettingsProps) {
       title: "Test",
       render: (recipient) => {
         const result = results.find((one) => isSame(recipient, one.recipient));
-        return result ? <Result {...result} /> : <Quiet>{test.busy ? "Sending…" : "–"}</Quiet>;
+        return result ? <NotificationResult {...result} /> : <MutedText>{test.busy ? "Sending…" : "–"}</MutedText>;
       },
     },
     {
@@ -170,9 +170,9 @@ export function Recipients(props: SettingsProps) {
         {recipients.length > 0 ? (
           <Table caption="Recipients" columns={columns} rows={recipients} keyOf={nameOf} />
         ) : (
-          <Empty title="No recipients yet">
+          <EmptyState title="No recipients yet">
             Alerts appear on Home. Recipients also get a message when an alert fires and when it resolves.
-          </Empty>
+          </EmptyState>
         )}
       </Panel>
       {isAdding && <AddDialog {...props} close={() => setAdding(false)} />}

@@ -1,10 +1,10 @@
 // Adds or changes the rule for one kind of alert.
 import { create } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
-import { Check, SelectField, TextField } from "../../components";
+import { Checkbox, SelectField, TextField } from "../../components";
 import { Journeys, useRead } from "../../api";
 import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/journeys/alerts";
-import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
+import { DurationField, SaveDialog, secondsOf, type SettingsProps, toDurationDraft } from "./save";
 
 export type RuleKey = Pick<AlertRule, "kind" | "subject">;
 
@@ -72,7 +72,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
   const [subject, setSubject] = useState(given?.subject ?? "");
   const [enabled, setEnabled] = useState(!saved?.disabled);
   const [threshold, setThreshold] = useState(saved?.threshold ? String(saved.threshold) : "");
-  const [period, setPeriod] = useState(typed(Number(saved?.periodSeconds) || undefined));
+  const [period, setPeriod] = useState(toDurationDraft(Number(saved?.periodSeconds) || undefined));
   const subjects = useSubjects(props, kind);
   const list = useId();
   const words = kinds.get(kind);
@@ -122,7 +122,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
           </datalist>
         </>
       )}
-      <Check label="Alert is on" checked={enabled} onChange={({ target }) => setEnabled(target.checked)} />
+      <Checkbox label="Alert is on" checked={enabled} onChange={({ target }) => setEnabled(target.checked)} />
       {enabled && words?.threshold && (
         <TextField
           label={words.threshold}

@@ -1,26 +1,28 @@
 // When alerts fire: the rules, the delays, and the signal types that are watched.
 import { useState } from "react";
-import { Button, type Column, Panel, Quiet, Table, Tag, Time } from "../../components";
-import { many } from "../../format/numbers";
-import { span } from "../../format/times";
+import { Button, type Column, Panel, MutedText, Table, Tag, Time } from "../../components";
+import { pluralise } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
 import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { isSameRule, kinds, type RuleKey } from "./rule-dialog";
-import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
+import { DurationField, SaveDialog, secondsOf, type SettingsProps, toDurationDraft } from "./save";
 
 /** Describes a rule with what it inherits. `rules` has the defaults last. */
-function condition(rule: AlertRule, rules: readonly AlertRule[]): string {
+function describeRule(rule: AlertRule, rules: readonly AlertRule[]): string {
   const scopes = [rule.subject, rule.kind === AlertKind.SILENCE ? "" : rule.subject.split("/")[0], ""];
   const chain = scopes.flatMap((scope) => rules.filter(({ kind, subject }) => kind === rule.kind && subject === scope));
   const count = chain.find(({ threshold }) => threshold > 0n)?.threshold ?? 0n;
   const seconds = Number(chain.find(({ periodSeconds }) => periodSeconds > 0n)?.periodSeconds ?? 0n);
-  if (rule.kind === AlertKind.STALLED) return `${many(count, "customer")} in a stage for longer than expected`;
-  if (rule.kind === AlertKind.FAILURES) return `${many(count, "action")} failing`;
+  if (rule.kind === AlertKind.STALLED) return `${pluralise(count, "customer")} in a stage for longer than expected`;
+  if (rule.kind === AlertKind.FAILURES) return `${pluralise(count, "action")} failing`;
   if (rule.kind === AlertKind.CEILING) return "An entry rule refuses someone because of its daily limit";
   if (rule.kind === AlertKind.LATE) return "An audience change or a date is dropped for being late";
-  if (rule.kind === AlertKind.OVERRIDES) return `${many(count, "manual move")} within ${span(seconds)}`;
-  return seconds > 0 ? `No signal for ${span(seconds)}` : "No signal for twice as long as the longest recent gap";
+  if (rule.kind === AlertKind.OVERRIDES) return `${pluralise(count, "manual move")} within ${formatDuration(seconds)}`;
+  return seconds > 0
+    ? `No signal for ${formatDuration(seconds)}`
+    : "No signal for twice as long as the longest recent gap";
 }
 
 function delaysOf({ settings, defaults }: SettingsProps["current"]) {
@@ -32,8 +34,8 @@ function delaysOf({ settings, defaults }: SettingsProps["current"]) {
 
 function DelayDialog(props: SettingsProps & { close: () => void }) {
   const saved = delaysOf(props.current);
-  const [fire, setFire] = useState(typed(saved.fire));
-  const [resolve, setResolve] = useState(typed(saved.resolve));
+  const [fire, setFire] = useState(toDurationDraft(saved.fire));
+  const [resolve, setResolve] = useState(toDurationDraft(saved.resolve));
   return (
     <SaveDialog
       {...props}
@@ -68,7 +70,7 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
             Off
           </Tag>
         ) : (
-          condition(rule, [...own, ...defaults])
+          describeRule(rule, [...own, ...defaults])
         ),
     },
     {
@@ -116,8 +118,8 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
         }
       >
         <p>
-          An alert fires once its problem has lasted {span(delays.fire)}, and resolves once the problem has been gone
-          for {span(delays.resolve)}.
+          An alert fires once its problem has lasted {formatDuration(delays.fire)}, and resolves once the problem has
+          been gone for {formatDuration(delays.resolve)}.
         </p>
       </Panel>
       {isDelayOpen && <DelayDialog {...props} close={() => setDelayOpen(false)} />}
@@ -150,17 +152,17 @@ export function WatchedSignals({
     {
       key: "seen",
       title: "Last arrived",
-      render: ({ lastSeen }) => (lastSeen === undefined ? <Quiet>Never</Quiet> : <Time at={lastSeen} />),
+      render: ({ lastSeen }) => (lastSeen === undefined ? <MutedText>Never</MutedText> : <Time at={lastSeen} />),
     },
     {
       key: "period",
       title: "Alert after a silence of",
       render: ({ periodSeconds, learned }) =>
         periodSeconds === 0n ? (
-          <Quiet>No alert until it arrives regularly</Quiet>
+          <MutedText>No alert until it arrives regularly</MutedText>
         ) : (
           <span>
-            {span(Number(periodSeconds))} {learned && <Quiet>learned</Quiet>}
+            {formatDuration(Number(periodSeconds))} {learned && <MutedText>learned</MutedText>}
           </span>
         ),
     },

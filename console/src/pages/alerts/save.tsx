@@ -1,9 +1,9 @@
 // What the dialogs that change alert settings share.
 import { clone, create } from "@bufbuild/protobuf";
 import type { ComponentProps } from "react";
-import { Decision, SelectField, TextField, useWho } from "../../components";
+import { ConfirmDialog, SelectField, TextField, useActorFields } from "../../components";
 import { type Unit, units } from "../../document/duration";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { Alerts, type AlertSettings, type AlertSettingsResponse, AlertSettingsSchema } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 
@@ -13,46 +13,47 @@ export interface SettingsProps {
 }
 
 type SaveDialogProps = SettingsProps &
-  Omit<ComponentProps<typeof Decision>, "act" | "done"> & { edit: (settings: AlertSettings) => void };
+  Omit<ComponentProps<typeof ConfirmDialog>, "act" | "done"> & { edit: (settings: AlertSettings) => void };
 
 /** Applies `edit` to the latest settings, so that other people's changes are kept. */
 export function SaveDialog({ workspace, current, edit, needs = [], children, ...dialog }: SaveDialogProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const save = () => {
     const settings = clone(AlertSettingsSchema, current.settings ?? create(AlertSettingsSchema));
     edit(settings);
-    return change(Alerts.method.putSettings, { workspace, settings, actor: who.actor() }).finally(refreshAll);
+    return callWrite(Alerts.method.putSettings, { workspace, settings, actor: who.actor() }).finally(refreshAll);
   };
   return (
-    <Decision {...dialog} needs={[...who.needs, ...needs]} act={save} done="Alert settings saved">
+    <ConfirmDialog {...dialog} needs={[...who.needs, ...needs]} act={save} done="Alert settings saved">
       {who.fields}
       {children}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 /** A duration as it is typed. An empty count means that it is not set. */
-export interface Typed {
+export interface DurationDraft {
   count: string;
   unit: Unit;
 }
 
-const offered = ["s", "m", "h", "d"] as const;
+const offeredUnits = ["s", "m", "h", "d"] as const;
 
-export function typed(seconds: number | undefined): Typed {
+export function toDurationDraft(seconds: number | undefined): DurationDraft {
   if (seconds === undefined) return { count: "", unit: "h" };
-  const unit = seconds === 0 ? "s" : (offered.findLast((one) => seconds % units[one].seconds === 0) ?? "s");
+  const unit = seconds === 0 ? "s" : (offeredUnits.findLast((one) => seconds % units[one].seconds === 0) ?? "s");
   return { count: String(seconds / units[unit].seconds), unit };
 }
 
-export const secondsOf = ({ count, unit }: Typed) => (count === "" ? undefined : Number(count) * units[unit].seconds);
+export const secondsOf = ({ count, unit }: DurationDraft) =>
+  count === "" ? undefined : Number(count) * units[unit].seconds;
 
 interface DurationProps {
   label: string;
   hint: string;
   min: number;
-  value: Typed;
-  set: (value: Typed) => void;
+  value: DurationDraft;
+  set: (value: DurationDraft) => void;
 }
 
 export function DurationField({ label, hint, min, value, set }: DurationProps) {
@@ -72,7 +73,7 @@ export function DurationField({ label, hint, min, value, set }: DurationProps) {
         value={value.unit}
         onChange={({ target }) => set({ ...value, unit: target.value as Unit })}
       >
-        {offered.map((unit) => (
+        {offeredUnits.map((unit) => (
           <option key={unit} value={unit}>
             {units[unit].name}s
           </option>

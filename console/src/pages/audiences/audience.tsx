@@ -1,21 +1,32 @@
 // One audience: its definition, its members, and what can be done with them.
 import { useState } from "react";
-import { go, Link, useCan, type WorkspaceRoute } from "../../routing";
-import { change, refreshAll, useRead } from "../../api";
+import { navigate, Link, useCan, type WorkspaceRoute } from "../../routing";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { AsCommand, Button, buttonClass, Decision, Menu, Page, Panel, Shown, Time, useWho } from "../../components";
+import {
+  CliEquivalent,
+  Button,
+  buttonClass,
+  ConfirmDialog,
+  Menu,
+  Page,
+  Panel,
+  ReadResult,
+  Time,
+  useActorFields,
+} from "../../components";
 import { audienceLabel } from "../../document/measure";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { titleOf } from "../../format/states";
-import { span } from "../../format/times";
+import { formatDuration } from "../../format/times";
 import style from "./audiences.module.css";
 import { Members } from "./members";
 import { StartJourney } from "./start-journey";
-import { Computing, Incomplete, isReady, UsedBy } from "./status";
-import { Why } from "./why";
+import { ComputingTag, IncompleteNotice, isReady, UsedBy } from "./status";
+import { MembershipExplainer } from "./why";
 
 interface Props {
   workspace: string;
@@ -42,7 +53,7 @@ function Definition({ workspace, audience }: Props) {
           <UsedBy audience={audience} titles={titles} />
         </dd>
         <dt>Journeys react</dt>
-        <dd>{settle === 0 ? "Immediately" : `Once a change has lasted ${span(settle)}`}</dd>
+        <dd>{settle === 0 ? "Immediately" : `Once a change has lasted ${formatDuration(settle)}`}</dd>
         <dt>Saved</dt>
         <dd>
           <Time at={audience.savedAt} /> by {audience.actor}
@@ -52,17 +63,17 @@ function Definition({ workspace, audience }: Props) {
   );
 }
 
-function Delete({ workspace, audience, close }: Props & { close: () => void }) {
-  const who = useWho({ why: false });
+function DeleteDialog({ workspace, audience, close }: Props & { close: () => void }) {
+  const who = useActorFields({ why: false });
   const title = audienceTitle(audience);
   const isUsed = audience.journeys.length > 0 || audience.broadcast !== "";
   const act = async () => {
-    await change(Audiences.method.delete, { workspace, name: audience.name, actor: who.actor() });
-    go({ page: "audiences" }, true);
+    await callWrite(Audiences.method.delete, { workspace, name: audience.name, actor: who.actor() });
+    navigate({ page: "audiences" }, true);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       danger
       title={`Delete ${title}?`}
       verb="Delete audience"
@@ -78,13 +89,13 @@ function Delete({ workspace, audience, close }: Props & { close: () => void }) {
           : "The definition is deleted permanently. Its members remain customers."}
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-type Place = Extract<WorkspaceRoute, { page: "audience" }>;
+type AudienceRoute = Extract<WorkspaceRoute, { page: "audience" }>;
 
-function AudienceView({ place }: { place: Place }) {
+function AudienceView({ place }: { place: AudienceRoute }) {
   const { workspace, name } = place;
   const [isComputing, setComputing] = useState(false);
   const read = useRead(Audiences.method.get, { workspace, name }, { every: isComputing ? 1_000 : 5_000 });
@@ -95,12 +106,12 @@ function AudienceView({ place }: { place: Place }) {
   const seesCustomers = useCan("executions.read");
   const mayPublish = useCan("journeys.publish");
   const title = audience ? audienceTitle(audience) : titleOf(name);
-  const explain = (customer: string) => go({ ...place, customer: customer || undefined }, true);
+  const explain = (customer: string) => navigate({ ...place, customer: customer || undefined }, true);
   return (
     <Page
       title={title}
       named={title}
-      beside={audience && (isReady(audience) ? many(audience.members, "member") : <Computing />)}
+      beside={audience && (isReady(audience) ? pluralise(audience.members, "member") : <ComputingTag />)}
       actions={
         audience && (
           <>
@@ -132,27 +143,29 @@ function AudienceView({ place }: { place: Place }) {
         )
       }
     >
-      <Incomplete shards={read.data?.missingShards} />
-      <Shown read={read}>
+      <IncompleteNotice shards={read.data?.missingShards} />
+      <ReadResult read={read}>
         {() =>
           audience && (
             <>
               <div className={style.columns}>
                 <Definition workspace={workspace} audience={audience} />
-                {seesCustomers && <Why workspace={workspace} name={name} typed={place.customer ?? ""} type={explain} />}
+                {seesCustomers && (
+                  <MembershipExplainer workspace={workspace} name={name} typed={place.customer ?? ""} type={explain} />
+                )}
               </div>
               {seesCustomers && <Members workspace={workspace} audience={audience} explain={explain} />}
-              <AsCommand>{`sojourn audience members ${audience.name}`}</AsCommand>
+              <CliEquivalent>{`sojourn audience members ${audience.name}`}</CliEquivalent>
               {dialog === "start" && <StartJourney workspace={workspace} audience={audience} close={close} />}
-              {dialog === "delete" && <Delete workspace={workspace} audience={audience} close={close} />}
+              {dialog === "delete" && <DeleteDialog workspace={workspace} audience={audience} close={close} />}
             </>
           )
         }
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }
 
-export default function AudiencePage({ place }: { place: Place }) {
+export default function AudiencePage({ place }: { place: AudienceRoute }) {
   return <AudienceView key={`${place.workspace}/${place.name}`} place={place} />;
 }

@@ -4,11 +4,22 @@ import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
 import type { Audience } from "../../api/audiences/audiences";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table, Time } from "../../components";
+import {
+  CliEquivalent,
+  buttonClass,
+  type Column,
+  EmptyState,
+  Page,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+  Time,
+} from "../../components";
 import { audienceLabel } from "../../document/measure";
-import { many, number } from "../../format/numbers";
+import { pluralise, formatNumber } from "../../format/numbers";
 import style from "./audiences.module.css";
-import { Computing, Incomplete, isReady, UsedBy } from "./status";
+import { ComputingTag, IncompleteNotice, isReady, UsedBy } from "./status";
 
 const NewAudience = ({ primary, children }: { primary: boolean; children: string }) => (
   <Link to={{ page: "audience-editor" }} className={buttonClass({ look: primary ? "primary" : "plain" })}>
@@ -33,7 +44,7 @@ export default function AudiencesPage({
       render: (row) => (
         <span className={style.cell}>
           <Link to={{ page: "audience", name: row.name }}>{audienceTitle(row)}</Link>
-          <Quiet>{row.description || signals.within(audienceLabel(row.when))}</Quiet>
+          <MutedText>{row.description || signals.within(audienceLabel(row.when))}</MutedText>
         </span>
       ),
     },
@@ -41,7 +52,7 @@ export default function AudiencesPage({
       key: "members",
       title: "Members",
       number: true,
-      render: (row) => (isReady(row) ? number(row.members) : <Computing />),
+      render: (row) => (isReady(row) ? formatNumber(row.members) : <ComputingTag />),
     },
     { key: "used", title: "Used by", render: (row) => <UsedBy audience={row} titles={titles} /> },
     { key: "saved", title: "Saved", render: (row) => <Time at={row.savedAt} /> },
@@ -51,29 +62,29 @@ export default function AudiencesPage({
     <Page
       title="Audiences"
       named="Audiences"
-      beside={count > 0 && many(count, "audience")}
+      beside={count > 0 && pluralise(count, "audience")}
       actions={<NewAudience primary={count > 0}>New audience</NewAudience>}
     >
-      <Incomplete shards={read.data?.missingShards} />
+      <IncompleteNotice shards={read.data?.missingShards} />
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ audiences }) =>
             audiences.length > 0 ? (
               <Table caption="Audiences" columns={columns} rows={audiences} keyOf={(row) => row.name} />
             ) : (
-              <Empty
+              <EmptyState
                 icon="audience"
                 title="No audiences yet"
                 action={<NewAudience primary>Create an audience</NewAudience>}
               >
                 An audience is a saved condition, such as “on the Pro plan and no login for 14 days”. Customers join and
                 leave it automatically. Send it a broadcast, or start a journey when someone joins.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>sojourn audience list</AsCommand>
+      <CliEquivalent>sojourn audience list</CliEquivalent>
     </Page>
   );
 }

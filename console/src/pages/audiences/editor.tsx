@@ -1,15 +1,26 @@
 // The editor of an audience, as a form or as YAML, with a live preview beside it.
 import { lazy, Suspense, useId, useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
-import { call, change, refreshAll, useAnswer } from "../../api";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
+import { call, callWrite, refreshAll, useApiQuery } from "../../api";
 import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
-import { Button, buttonClass, Choice, Decision, Notice, Page, Panel, Shown, useWho, Waiting } from "../../components";
-import { isMap, plain, textOf } from "../../document";
+import {
+  Button,
+  buttonClass,
+  ChoiceGroup,
+  ConfirmDialog,
+  Notice,
+  Page,
+  Panel,
+  ReadResult,
+  useActorFields,
+  LoadingSkeleton,
+} from "../../components";
+import { isMap, parsePlainValue, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { isUnfinished } from "../../document/measure";
-import { Failed, refusal } from "../../format/api-error";
+import { OperationError, localRefusal } from "../../format/api-error";
 import style from "./audiences.module.css";
 import { AudienceForm } from "./form";
 import { changeWords, errorsOf, Preview, usePreview } from "./preview";
@@ -21,36 +32,37 @@ const views = [
   ["yaml", "YAML"],
 ] as const;
 
-const noRemarks = [] as const;
+const noProblems = [] as const;
 
 const blankAudience = (zone: string | undefined) =>
   `audience: audience\ntitle: ""\nwhen: "${printCondition(blankRow)}"\n${zone ? `time_zone: ${zone}\n` : ""}`;
 
-interface Start {
+interface InitialState {
   workspace: string;
   /** Undefined for a new audience. */
   saved: Audience | undefined;
   text: string;
 }
 
-interface SaveProps extends Start {
+interface SaveProps extends InitialState {
   title: string;
   /** What saving does to the members, if that is known. */
   effect: string | undefined;
   close: () => void;
 }
 
-function Save({ workspace, saved, text, title, effect, close }: SaveProps) {
-  const who = useWho({ why: false });
+function SaveDialog({ workspace, saved, text, title, effect, close }: SaveProps) {
+  const who = useActorFields({ why: false });
   const act = async () => {
     const request = { workspace, text, actor: who.actor(), expectedRevision: saved?.revision ?? 0n };
-    const response = await change(Audiences.method.put, request);
-    if (!response.audience) throw new Failed(refusal("The definition has errors", errorsOf(response).join(" ")));
-    go({ page: "audience", name: response.audience.name }, true);
+    const response = await callWrite(Audiences.method.put, request);
+    if (!response.audience)
+      throw new OperationError(localRefusal("The definition has errors", errorsOf(response).join(" ")));
+    navigate({ page: "audience", name: response.audience.name }, true);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Save ${title}`}
       verb="Save audience"
       needs={who.needs}
@@ -66,16 +78,16 @@ function Save({ workspace, saved, text, title, effect, close }: SaveProps) {
       <p>Saving doesn’t start any journeys, even for customers who join or leave because of it.</p>
       {!!saved?.journeys.length && <p>The journeys that use this audience follow the new definition immediately.</p>}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Workbench({ workspace, saved, text: initial }: Start) {
+function Workbench({ workspace, saved, text: initial }: InitialState) {
   const [text, setText] = useState(initial);
   const [view, setView] = useState<"form" | "yaml">("form");
   const [isSaving, setSaving] = useState(false);
   const others = useAudiences(workspace).data?.audiences ?? [];
-  const parsed = plain(text);
+  const parsed = parsePlainValue(text);
   const values = isMap(parsed) ? parsed : undefined;
   const when = textOf(values?.["when"]);
   const isBlank = values !== undefined && (when.trim() === "" || isUnfinished(when));
@@ -94,7 +106,7 @@ function Workbench({ workspace, saved, text: initial }: Start) {
       beside={isUnnamed && !isBlank && "Enter a name to save it"}
       actions={
         <>
-          <Choice label="Editor" value={view} options={views} choose={setView} />
+          <ChoiceGroup label="Editor" value={view} options={views} choose={setView} />
           <Link to={saved ? { page: "audience", name: saved.name } : { page: "audiences" }} className={buttonClass()}>
             Cancel
           </Link>
@@ -118,12 +130,12 @@ function Workbench({ workspace, saved, text: initial }: Start) {
           {view === "yaml" ? (
             <Panel flush>
               <div className={style.yaml}>
-                <Suspense fallback={<Waiting />}>
+                <Suspense fallback={<LoadingSkeleton />}>
                   <Editor
                     ref={null}
                     initial={text}
                     label="Audience as YAML"
-                    remarks={noRemarks}
+                    remarks={noProblems}
                     onText={(state) => setText(state.text)}
                     onCursor={() => undefined}
                     complete={() => Promise.resolve(undefined)}
@@ -145,7 +157,7 @@ function Workbench({ workspace, saved, text: initial }: Start) {
         <Preview preview={preview} isSaved={saved !== undefined} />
       </div>
       {isSaving && (
-        <Save
+        <SaveDialog
           workspace={workspace}
           saved={saved}
           text={text}
@@ -158,7 +170,7 @@ function Workbench({ workspace, saved, text: initial }: Start) {
   );
 }
 
-async function load(workspace: string, name: string | undefined, signal: AbortSignal): Promise<Start> {
+async function loadAudience(workspace: string, name: string | undefined, signal: AbortSignal): Promise<InitialState> {
   if (name === undefined)
     return { workspace, saved: undefined, text: blankAudience(await zoneForNewJourney(workspace)) };
   const { audience } = await call(Audiences.method.get, { workspace, name }, signal);
@@ -166,7 +178,7 @@ async function load(workspace: string, name: string | undefined, signal: AbortSi
 }
 
 /** Keeps the revision that editing started from, even if the query is repeated. */
-function Opened({ start }: { start: Start }) {
+function LoadedEditor({ start }: { start: InitialState }) {
   const [first] = useState(start);
   return <Workbench {...first} />;
 }
@@ -174,16 +186,20 @@ function Opened({ start }: { start: Start }) {
 export default function AudienceEditorPage({ place }: { place: Extract<WorkspaceRoute, { page: "audience-editor" }> }) {
   const { workspace, name } = place;
   // Each visit reads afresh, since editing a cached revision would end in a conflict.
-  const read = useAnswer(["audience to edit", workspace, name, useId()], (signal) => load(workspace, name, signal), {
-    every: false,
-  });
-  if (read.data) return <Opened key={`${workspace}/${name}`} start={read.data} />;
+  const read = useApiQuery(
+    ["audience to edit", workspace, name, useId()],
+    (signal) => loadAudience(workspace, name, signal),
+    {
+      every: false,
+    },
+  );
+  if (read.data) return <LoadedEditor key={`${workspace}/${name}`} start={read.data} />;
   const title = name === undefined ? "New audience" : "Edit audience";
   return (
     <Page title={title} named={title}>
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {() => null}
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

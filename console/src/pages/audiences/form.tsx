@@ -7,10 +7,10 @@ import { customerFields } from "../../api/customers/customer-fields";
 import { fieldTypes } from "../../api/signals/field-types";
 import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
-import { Amount, Input } from "../../components/conditions/controls";
+import { DurationInput, Input } from "../../components/conditions/controls";
 import { ConditionRows, type Vocabulary } from "../../components/conditions/rows";
 import { TimeZoneField } from "../../components/time-zone-field";
-import { type ValueMap, apply, set, textOf, unset } from "../../document";
+import { type ValueMap, applyChanges, setAtPath, textOf, removeKey } from "../../document";
 import { emailFilter } from "../../document/condition";
 import { freeId, isDerived, slug } from "../../document/ids";
 import { journeyTitle, titleOf } from "../../format/states";
@@ -55,7 +55,7 @@ function useVocabulary(workspace: string): Vocabulary {
 }
 
 const withKey = (text: string, key: string, value: string | undefined) =>
-  apply(text, value === undefined ? unset(text, [key]) : set(text, [key], value));
+  applyChanges(text, value === undefined ? removeKey(text, [key]) : setAtPath(text, [key], value));
 
 interface FormProps {
   workspace: string;
@@ -144,7 +144,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
                 Journeys react after
               </label>
               <div className={style.line}>
-                <Amount
+                <DurationInput
                   control={{ id, placeholder: "1", "aria-describedby": `${id}-hint` }}
                   label="Journeys react after"
                   initialUnit="m"

@@ -1,23 +1,23 @@
 // An audience's members, a page at a time, and the file that has all of them.
 import { Link } from "../../routing";
-import { toApiError, useAnswer } from "../../api";
+import { toApiError, useApiQuery } from "../../api";
 import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences/audiences";
 import {
   Button,
   type Column,
-  Empty,
+  EmptyState,
   Pager,
   Panel,
-  Quiet,
+  MutedText,
   SaveTable,
-  Shown,
+  ReadResult,
   Table,
   Time,
   usePager,
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { toDate } from "../../format/times";
 import { WHY_FIELD } from "./why";
 
@@ -31,9 +31,9 @@ const CustomerLink = ({
   member: AudienceCustomer;
 }) => key && <Link to={{ page: "customer", customer: { name: key.name, value: key.value } }}>{key.value}</Link>;
 
-export const keyOf = ({ identifiers: [key] }: AudienceCustomer) => `${key?.name}=${key?.value}`;
+export const customerKey = ({ identifiers: [key] }: AudienceCustomer) => `${key?.name}=${key?.value}`;
 
-function consentOf({ consent }: AudienceCustomer, otherwise = "No opt-out"): string {
+function consentLabel({ consent }: AudienceCustomer, otherwise = "No opt-out"): string {
   if (!consent) return "Unknown";
   if (consent.unsubscribedAt !== undefined && !consent.phoneOnly) return "Unsubscribed";
   if (consent.blocks.length > 0) return "Suppressed";
@@ -44,7 +44,7 @@ function consentOf({ consent }: AudienceCustomer, otherwise = "No opt-out"): str
 async function allMembers(workspace: string, name: string): Promise<Cell[][]> {
   await startDownload(workspace, "AUDIENCE_MEMBERS", name);
   const { items } = await listMembers(workspace, name, { most: Number.POSITIVE_INFINITY, attributes: true }).catch(
-    (error: unknown) => Promise.reject(new Failed(toApiError(error))),
+    (error: unknown) => Promise.reject(new OperationError(toApiError(error))),
   );
   const attributes = [...new Set(items.flatMap((member) => Object.keys(member.attributes)))].toSorted();
   const rows = items.map((member) => {
@@ -56,7 +56,7 @@ async function allMembers(workspace: string, name: string): Promise<Cell[][]> {
       others.map((one) => `${one.name}=${one.value}`).join("; "),
       member.since === undefined ? undefined : toDate(member.since),
       // Spreadsheets and scripts filter the file by this value.
-      consentOf(member, "Not unsubscribed"),
+      consentLabel(member, "Not unsubscribed"),
       ...attributes.map((attribute) => values.get(attribute)),
     ];
   });
@@ -74,7 +74,7 @@ export function Members({ workspace, audience: { name, revision, members }, expl
   const pager = usePager(String(revision));
   const from = pager.token;
   // Listing can scan every customer, so it is repeated only when the count changes, and only for a list of one page.
-  const read = useAnswer(
+  const read = useApiQuery(
     ["members", workspace, name, String(revision), from, String(members > pageSize || members)],
     async (signal) => ({ from, ...(await listMembers(workspace, name, { most: pageSize, from, signal })) }),
     { every: false, keep: 4 },
@@ -88,7 +88,7 @@ export function Members({ workspace, audience: { name, revision, members }, expl
       title: "Due to leave",
       render: ({ leavesAt }) => leavesAt !== undefined && <Time at={leavesAt} />,
     },
-    { key: "consent", title: "Consent", render: (row) => <Quiet>{consentOf(row)}</Quiet> },
+    { key: "consent", title: "Consent", render: (row) => <MutedText>{consentLabel(row)}</MutedText> },
     {
       key: "why",
       title: "Explanation",
@@ -99,7 +99,7 @@ export function Members({ workspace, audience: { name, revision, members }, expl
           look="quiet"
           aria-label={`Why is ${row.identifiers[0]?.value} a member?`}
           onClick={() => {
-            explain(keyOf(row).replace(/^email=/, ""));
+            explain(customerKey(row).replace(/^email=/, ""));
             document.querySelector<HTMLElement>(`[name="${WHY_FIELD}"]`)?.focus();
           }}
         >
@@ -115,18 +115,18 @@ export function Members({ workspace, audience: { name, revision, members }, expl
       flush
       beside={!isEmpty && <SaveTable file={name} cells={() => allMembers(workspace, name)} />}
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {(page) =>
           isEmpty ? (
-            <Empty title="No members">Customers join as soon as they meet the condition.</Empty>
+            <EmptyState title="No members">Customers join as soon as they meet the condition.</EmptyState>
           ) : (
             <>
-              <Table caption="Members" columns={columns} rows={page.items} keyOf={keyOf} />
+              <Table caption="Members" columns={columns} rows={page.items} keyOf={customerKey} />
               <Pager pager={pager} next={page.next} loading={page.from !== from} />
             </>
           )
         }
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

@@ -1,22 +1,22 @@
 // The live count of a definition that is being edited, with sample members.
 import { useState } from "react";
-import { useAnswer, useSettled } from "../../api";
+import { useApiQuery, useDebounced } from "../../api";
 import { type PreviewAudienceResponse, previewAudience } from "../../api/audiences/audiences";
-import { Button, ErrorBox, Notice, Panel, Quiet, Waiting } from "../../components";
-import { many, number, percent } from "../../format/numbers";
-import { sentence } from "../../format/states";
+import { Button, ErrorBox, Notice, Panel, MutedText, LoadingSkeleton } from "../../components";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import { toSentence } from "../../format/states";
 import style from "./audiences.module.css";
-import { keyOf } from "./members";
+import { customerKey } from "./members";
 
 /** Each page takes the server about a second. After this many, the counts are estimated. */
 const quickPages = 2;
 
 /** Counts once the text has stopped changing. Nothing is counted while it is undefined. */
 export function usePreview(workspace: string, text: string | undefined) {
-  const settled = useSettled(text ?? "", 400);
+  const settled = useDebounced(text ?? "", 400);
   const [exactFor, setExactFor] = useState<string>();
   const isExact = exactFor === settled;
-  const read = useAnswer(
+  const read = useApiQuery(
     ["audience preview", workspace, settled, isExact],
     async (signal) => ({
       text: settled,
@@ -36,25 +36,25 @@ export function usePreview(workspace: string, text: string | undefined) {
 }
 
 /** A count as "12", or as "about 1,200" if only some customers were examined. */
-function amount({ nextPageToken, progress }: PreviewAudienceResponse, count: bigint): string {
-  if (nextPageToken === "") return number(count);
+function formatEstimate({ nextPageToken, progress }: PreviewAudienceResponse, count: bigint): string {
+  if (nextPageToken === "") return formatNumber(count);
   // Fewer than 20 matches are too few to extrapolate from.
   return count < 20n
-    ? `at least ${number(count)}`
-    : `about ${number(Number((Number(count) / progress).toPrecision(2)))}`;
+    ? `at least ${formatNumber(count)}`
+    : `about ${formatNumber(Number((Number(count) / progress).toPrecision(2)))}`;
 }
 
 export const changeWords = (counts: PreviewAudienceResponse) =>
-  `Saving adds ${amount(counts, counts.added)} ${counts.added === 1n ? "member" : "members"} and removes ${amount(counts, counts.removed)}.` +
+  `Saving adds ${formatEstimate(counts, counts.added)} ${counts.added === 1n ? "member" : "members"} and removes ${formatEstimate(counts, counts.removed)}.` +
   (counts.exits > 0n
-    ? ` This ends ${amount(counts, counts.exits)} ${counts.exits === 1n ? "journey" : "journeys"} in progress at the next step.`
+    ? ` This ends ${formatEstimate(counts, counts.exits)} ${counts.exits === 1n ? "journey" : "journeys"} in progress at the next step.`
     : "");
 
 export const errorsOf = ({ problems }: Pick<PreviewAudienceResponse, "problems">) =>
   problems
     .filter(({ warning }) => !warning)
     .map(({ path, message }) =>
-      sentence(path === "when" ? `the condition ${message}` : [path, message].filter(Boolean).join(": ")),
+      toSentence(path === "when" ? `the condition ${message}` : [path, message].filter(Boolean).join(": ")),
     );
 
 function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved: boolean }) {
@@ -62,38 +62,39 @@ function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved:
   return (
     <>
       <p className={style.count} role="status">
-        <b>{amount(counts, members)}</b> of {amount(counts, customers)} {customers === 1n ? "customer" : "customers"}
+        <b>{formatEstimate(counts, members)}</b> of {formatEstimate(counts, customers)}{" "}
+        {customers === 1n ? "customer" : "customers"}
       </p>
       {isSaved && counts.added + counts.removed + counts.exits > 0n && <p>{changeWords(counts)}</p>}
       {unknown > unreadable && (
-        <Quiet>
-          Of the rest, {amount(counts, unknown - unreadable)} {unknown - unreadable === 1n ? "has" : "have"} a missing
-          value or too little history.
-        </Quiet>
+        <MutedText>
+          Of the rest, {formatEstimate(counts, unknown - unreadable)} {unknown - unreadable === 1n ? "has" : "have"} a
+          missing value or too little history.
+        </MutedText>
       )}
       {errors > 0n && (
         <Notice tone="warn">
-          Left out because the condition fails for them: {amount(counts, errors)}. {sentence(error)}
+          Left out because the condition fails for them: {formatEstimate(counts, errors)}. {toSentence(error)}
         </Notice>
       )}
       {unreadable > 0n && (
         <Notice tone="warn">
-          Left out because one of their signals cannot be counted: {amount(counts, unreadable)}. Check the values that{" "}
-          <code>{unreadableIn}</code> reads, such as text that is not a number.
+          Left out because one of their signals cannot be counted: {formatEstimate(counts, unreadable)}. Check the
+          values that <code>{unreadableIn}</code> reads, such as text that is not a number.
         </Notice>
       )}
       {problems.map(({ message, help }) => (
         <Notice key={message} tone="warn">
-          {sentence(message)} {help && sentence(help)}
+          {toSentence(message)} {help && toSentence(help)}
         </Notice>
       ))}
       {samples.length > 0 && (
         <>
-          <h3>{BigInt(samples.length) < members ? `Sample of ${many(samples.length, "member")}` : "Members"}</h3>
+          <h3>{BigInt(samples.length) < members ? `Sample of ${pluralise(samples.length, "member")}` : "Members"}</h3>
           <ul className={style.items}>
             {samples.map((member) => (
-              <li key={keyOf(member)}>
-                {member.identifiers[0]?.value} <Quiet>{member.name}</Quiet>
+              <li key={customerKey(member)}>
+                {member.identifiers[0]?.value} <MutedText>{member.name}</MutedText>
               </li>
             ))}
           </ul>
@@ -107,9 +108,9 @@ export function Preview({ preview, isSaved }: { preview: ReturnType<typeof usePr
   const { read, isBlank, current, isCounting, countExactly } = preview;
   const counts = read.data?.counts;
   const body = () => {
-    if (isBlank) return <Quiet>Complete the conditions to see who matches.</Quiet>;
+    if (isBlank) return <MutedText>Complete the conditions to see who matches.</MutedText>;
     if (read.error) return <ErrorBox error={read.error} again={read.again} />;
-    if (!counts) return <Waiting what="Counting" />;
+    if (!counts) return <LoadingSkeleton what="Counting" />;
     const errors = errorsOf(counts);
     if (errors.length === 0) return <Counts counts={counts} isSaved={isSaved} />;
     return errors.map((text) => (
@@ -119,12 +120,12 @@ export function Preview({ preview, isSaved }: { preview: ReturnType<typeof usePr
     ));
   };
   return (
-    <Panel title="Preview" beside={!isBlank && counts && !current && !read.error && <Quiet>Updating…</Quiet>}>
+    <Panel title="Preview" beside={!isBlank && counts && !current && !read.error && <MutedText>Updating…</MutedText>}>
       <div className={style.stack} aria-busy={!isBlank && !current && !read.error}>
         {body()}
         {current && current.nextPageToken !== "" && (
           <p className={style.hint}>
-            Estimated from {percent(current.progress, 1)} of customers.{" "}
+            Estimated from {formatPercent(current.progress, 1)} of customers.{" "}
             <Button small disabled={isCounting} onClick={countExactly}>
               {isCounting ? "Counting…" : "Count exactly"}
             </Button>

@@ -1,13 +1,13 @@
 // Starts a journey for an audience's current members, after counting them.
 import { useState } from "react";
-import { go } from "../../routing";
-import { call, change, Journeys, useAnswer, useRead } from "../../api";
+import { navigate } from "../../routing";
+import { call, callWrite, Journeys, useApiQuery, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences, countTimeout } from "../../api/audiences/audiences";
-import { Check, Decision, MoreOptions, SelectField, Shown, useWho } from "../../components";
-import { ReachSummary, useCeiling } from "../../components/reach";
+import { Checkbox, ConfirmDialog, MoreOptions, SelectField, ReadResult, useActorFields } from "../../components";
+import { ReachSummary, useRecipientLimit } from "../../components/reach";
 import { newId } from "../../format/ids";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 
 export function StartJourney({
@@ -19,29 +19,29 @@ export function StartJourney({
   audience: Audience;
   close: () => void;
 }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [id] = useState(newId);
   const [journey, setJourney] = useState("");
   const [again, setAgain] = useState(false);
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const request = { workspace, audience: audience.name, journey, again };
-  const read = useAnswer(
+  const read = useApiQuery(
     ["enrolment", id, journey, again],
     (signal) => call(Audiences.method.enrolAudience, request, signal, countTimeout),
     { every: false, when: journey !== "" },
   );
   const reach = read.data?.reach;
-  const ceiling = useCeiling(reach?.members, "If the audience has more members than this, nobody is enrolled.");
+  const ceiling = useRecipientLimit(reach?.members, "If the audience has more members than this, nobody is enrolled.");
   const act = async () => {
     ceiling.freeze();
     const start = { ...request, id, atMost: ceiling.value, actor: who.actor() };
-    const { batch } = await change(Audiences.method.enrolAudience, start, countTimeout);
-    go({ page: "batches", number: Number(batch?.number) });
+    const { batch } = await callWrite(Audiences.method.enrolAudience, start, countTimeout);
+    navigate({ page: "batches", number: Number(batch?.number) });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Start a journey for ${audienceTitle(audience)}`}
-      verb={reach ? `Enrol ${many(reach.reached, "member")}` : "Enrol members"}
+      verb={reach ? `Enrol ${pluralise(reach.reached, "member")}` : "Enrol members"}
       ready={reach !== undefined && reach.reached > 0n && ceiling.value !== undefined}
       needs={[...(journey === "" ? ["a journey"] : []), ...who.needs]}
       close={close}
@@ -64,14 +64,14 @@ export function StartJourney({
           </option>
         ))}
       </SelectField>
-      <Check
+      <Checkbox
         label="Also enrol members who have already finished this journey"
         hint="The journey’s re-entry rule still applies."
         checked={again}
         onChange={({ target }) => setAgain(target.checked)}
       />
       {journey !== "" && (
-        <Shown read={read} lines={2}>
+        <ReadResult read={read} lines={2}>
           {() =>
             reach && (
               <>
@@ -80,9 +80,9 @@ export function StartJourney({
               </>
             )
           }
-        </Shown>
+        </ReadResult>
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

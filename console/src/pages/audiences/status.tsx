@@ -2,25 +2,25 @@
 import { Link } from "../../routing";
 import { type Audience, AudienceState } from "../../api/audiences/audiences";
 import type { Titles } from "../../api/journeys/titles";
-import { Notice, Quiet, Tag } from "../../components";
-import { many } from "../../format/numbers";
+import { Notice, MutedText, Tag } from "../../components";
+import { pluralise } from "../../format/numbers";
 import style from "./audiences.module.css";
 
 export const isReady = ({ state }: Audience) => state === AudienceState.READY;
 
-export const Computing = () => (
+export const ComputingTag = () => (
   <Tag tone="accent" icon="clock">
     Computing
   </Tag>
 );
 
-export const Incomplete = ({ shards = [] }: { shards: readonly number[] | undefined }) =>
+export const IncompleteNotice = ({ shards = [] }: { shards: readonly number[] | undefined }) =>
   shards.length > 0 && (
-    <Notice tone="warn">Members cannot be counted: {many(shards.length, "shard")} unavailable.</Notice>
+    <Notice tone="warn">Members cannot be counted: {pluralise(shards.length, "shard")} unavailable.</Notice>
   );
 
 export function UsedBy({ audience: { journeys, broadcast }, titles }: { audience: Audience; titles: Titles }) {
-  if (journeys.length === 0 && broadcast === "") return <Quiet>Not in use</Quiet>;
+  if (journeys.length === 0 && broadcast === "") return <MutedText>Not in use</MutedText>;
   return (
     <span className={style.cell}>
       {journeys.map((name) => (

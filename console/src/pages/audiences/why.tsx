@@ -6,19 +6,19 @@ import {
   MembershipCause,
   call,
   getCustomer,
-  identifierOf,
-  matching,
-  useAnswer,
-  useFound,
-  useSettled,
+  parseIdentifier,
+  matchingIdentifier,
+  useApiQuery,
+  useCustomerSearch,
+  useDebounced,
 } from "../../api";
 import { Audiences, type WhyAudienceResponse } from "../../api/audiences/audiences";
 import { ErrorBox, type IconName, Notice, Panel, Tag, TextField, type Tone } from "../../components";
 import { fieldLabel } from "../../document/labels";
 import { audienceLabel } from "../../document/measure";
-import { list } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { at, micros, moment } from "../../format/times";
+import { formatList } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { formatTimePhrase, toMicros, formatDateTime } from "../../format/times";
 import style from "./audiences.module.css";
 
 /** The name of the input, for buttons that fill it in. */
@@ -39,35 +39,35 @@ const quietCauses: Partial<Record<MembershipCause, string>> = {
 };
 
 /** The server lists missing attributes together with the periods that reach back further than the customer's history. */
-function unknowns({ missing }: Condition, knownSince: bigint | undefined): string[] {
+function unknownValues({ missing }: Condition, knownSince: bigint | undefined): string[] {
   const fields = missing.filter((name) => name.startsWith("customer"));
-  const since = knownSince === undefined ? "" : ` The customer has been known since ${moment(knownSince)}.`;
+  const since = knownSince === undefined ? "" : ` The customer has been known since ${formatDateTime(knownSince)}.`;
   return [
-    ...(fields.length > 0 ? [`There is no value for ${list(fields.map(fieldLabel))}.`] : []),
+    ...(fields.length > 0 ? [`There is no value for ${formatList(fields.map(fieldLabel))}.`] : []),
     ...(fields.length < missing.length ? [`There is not enough history yet to cover the whole period.${since}`] : []),
   ];
 }
 
-function sentencesOf({ member, condition, membership, knownSince }: WhyAudienceResponse): string[] {
-  const sentences = condition?.state === Condition_State.UNKNOWN ? unknowns(condition, knownSince) : [];
-  if (condition?.error) sentences.push(sentence(`the condition failed: ${condition.error}`));
+function explainMembership({ member, condition, membership, knownSince }: WhyAudienceResponse): string[] {
+  const sentences = condition?.state === Condition_State.UNKNOWN ? unknownValues(condition, knownSince) : [];
+  if (condition?.error) sentences.push(toSentence(`the condition failed: ${condition.error}`));
   if (!membership) return sentences;
   const { since, changesAt, settling, cause } = membership;
-  if (member || settling) sentences.push(`${member ? "Joined" : "Left"} ${at(since)}.`);
+  if (member || settling) sentences.push(`${member ? "Joined" : "Left"} ${formatTimePhrase(since)}.`);
   if (settling) sentences.push("Journeys will react if the change lasts.");
   else if (member && quietCauses[cause])
     sentences.push(`Joining didn’t start a journey, because ${quietCauses[cause]}.`);
   if (changesAt !== undefined)
-    sentences.push(`${member ? "Leaves" : "Joins"} ${at(changesAt)}, unless a signal changes that.`);
+    sentences.push(`${member ? "Leaves" : "Joins"} ${formatTimePhrase(changesAt)}, unless a signal changes that.`);
   return sentences;
 }
 
 const withLocalTimes = (text: string) =>
   text.replace(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) =>
-    Number.isNaN(Date.parse(time)) ? time : moment(micros(Date.parse(time))),
+    Number.isNaN(Date.parse(time)) ? time : formatDateTime(toMicros(Date.parse(time))),
   );
 
-function Part({ part: { source, state, detail } }: { part: Condition }) {
+function ConditionPart({ part: { source, state, detail } }: { part: Condition }) {
   const [label, tone, icon] = states[state] ?? ["unknown", "quiet", "question"];
   return (
     <li>
@@ -88,13 +88,13 @@ function Explanation({ why }: { why: WhyAudienceResponse }) {
         <b>
           {why.customer?.value} is {why.member ? "a member" : "not a member"}.
         </b>{" "}
-        {sentencesOf(why).join(" ")}
+        {explainMembership(why).join(" ")}
       </p>
-      {why.refusedEntry !== "" && <Notice tone="warn">{sentence(withLocalTimes(why.refusedEntry))}</Notice>}
+      {why.refusedEntry !== "" && <Notice tone="warn">{toSentence(withLocalTimes(why.refusedEntry))}</Notice>}
       {parts.length > 1 && <p className={style.hint}>{why.anyPartIsEnough ? "One" : "All"} of these must be met:</p>}
       <ul className={style.items}>
         {[...parts.entries()].map(([position, part]) => (
-          <Part key={position} part={part} />
+          <ConditionPart key={position} part={part} />
         ))}
       </ul>
     </>
@@ -108,14 +108,16 @@ interface WhyProps {
   type: (text: string) => void;
 }
 
-export function Why({ workspace, name, typed, type }: WhyProps) {
+export function MembershipExplainer({ workspace, name, typed, type }: WhyProps) {
   const id = useId();
-  const wanted = useSettled(typed.trim(), 300);
-  const found = (useFound(workspace, typed).data?.customers ?? []).flatMap((one) => matching(one, typed) ?? []);
-  const read = useAnswer(
+  const wanted = useDebounced(typed.trim(), 300);
+  const found = (useCustomerSearch(workspace, typed).data?.customers ?? []).flatMap(
+    (one) => matchingIdentifier(one, typed) ?? [],
+  );
+  const read = useApiQuery(
     ["audience why", workspace, name, wanted],
     async (signal) => {
-      const [customer] = (await getCustomer(workspace, identifierOf(wanted), signal)).identifiers;
+      const [customer] = (await getCustomer(workspace, parseIdentifier(wanted), signal)).identifiers;
       return call(Audiences.method.why, { workspace, name, customer }, signal);
     },
     { when: wanted !== "" },

@@ -1,7 +1,7 @@
 // One batch: what it does, how far it is, and the result for each record.
 import { useState } from "react";
 import { Link } from "../../routing";
-import { statusLabel, statusWord, type TimeRange, toApiError, useAnswer, useRead } from "../../api";
+import { statusLabel, statusWord, type TimeRange, toApiError, useApiQuery, useRead } from "../../api";
 import {
   type Batch,
   Batches,
@@ -9,35 +9,35 @@ import {
   type BatchResult,
   describeOperation,
   listResults,
-  processed,
+  processedCount,
 } from "../../api/executions/batches";
 import { type Titles, useTitles } from "../../api/journeys/titles";
 import { startDownload } from "../../api/customers/start-download";
 import {
-  AsCommand,
+  CliEquivalent,
   buttonClass,
   SaveTable,
   savedCells,
-  Choice,
+  ChoiceGroup,
   type Column,
-  Empty,
+  EmptyState,
   Notice,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Time,
 } from "../../components";
-import { Failed } from "../../format/api-error";
-import { many, number } from "../../format/numbers";
-import { sentence, titleOf } from "../../format/states";
-import { moment } from "../../format/times";
+import { OperationError } from "../../format/api-error";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { toSentence, titleOf } from "../../format/states";
+import { formatDateTime } from "../../format/times";
 import style from "./batches.module.css";
 import { Controls, Progress, StateTag } from "./status";
 
 /** How many results the page shows. The file has all of them. */
-const shown = 100;
+const MAX_SHOWN_RESULTS = 100;
 
 const outcomes = {
   all: BatchOutcome.UNSPECIFIED,
@@ -54,11 +54,13 @@ const nameOf = (outcome: BatchOutcome) => outcomeNames.find((name) => outcomes[n
 function countsOf(batch: Batch): Record<Outcome, bigint> {
   const { done = 0n, skipped = 0n, refused = 0n, cancelled = 0n } = batch.counts ?? {};
   const all = batch.total ?? 0n;
-  return { all, done, skipped, refused, cancelled, pending: all - processed(batch) - cancelled };
+  return { all, done, skipped, refused, cancelled, pending: all - processedCount(batch) - cancelled };
 }
 
-const period = ({ from, to }: TimeRange) =>
-  [from !== undefined && `from ${moment(from)}`, to !== undefined && `until ${moment(to)}`].filter(Boolean).join(" ");
+const formatPeriod = ({ from, to }: TimeRange) =>
+  [from !== undefined && `from ${formatDateTime(from)}`, to !== undefined && `until ${formatDateTime(to)}`]
+    .filter(Boolean)
+    .join(" ");
 
 function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
   if (operation?.operation.case === "enrol") {
@@ -79,15 +81,15 @@ function describeSelection({ filter, operation, namedCustomers, namedExecutions 
     ["incident", flag(filter?.incident)],
     ["overdue", flag(filter?.overdue)],
     ["stalled", flag(filter?.stalled)],
-    ["started", filter?.started.map(period)],
-    ["entered", filter?.entered.map(period)],
-    ["exited", filter?.ended.map(period)],
-    ["due", filter?.due.map(period)],
+    ["started", filter?.started.map(formatPeriod)],
+    ["entered", filter?.entered.map(formatPeriod)],
+    ["exited", filter?.ended.map(formatPeriod)],
+    ["due", filter?.due.map(formatPeriod)],
     ["visited", filter?.visited.map(stage)],
     ["moved", filter?.moved.map(({ from, to }) => `${stage(from)} to ${stage(to)}`)],
     ["condition", filter?.where ? [filter.where] : []],
-    ["only", namedCustomers > 0 ? [many(namedCustomers, "named customer")] : []],
-    ["only", namedExecutions > 0 ? [many(namedExecutions, "named record")] : []],
+    ["only", namedCustomers > 0 ? [pluralise(namedCustomers, "named customer")] : []],
+    ["only", namedExecutions > 0 ? [pluralise(namedExecutions, "named record")] : []],
   ];
   const given = parts.flatMap(([name, values]) => (values?.length ? [`${name}: ${values.join(", ")}`] : []));
   return given.length > 0 ? given.join(" · ") : "All records";
@@ -104,7 +106,7 @@ const columns: Column<BatchResult>[] = [
           {customer.value}
         </Link>
       ) : (
-        <Quiet>Erased</Quiet>
+        <MutedText>Erased</MutedText>
       ),
     saved: [
       ["Customer", (row) => row.customer?.value],
@@ -121,7 +123,7 @@ const columns: Column<BatchResult>[] = [
   {
     key: "reason",
     title: "Reason",
-    render: (row) => row.reason && sentence(row.reason),
+    render: (row) => row.reason && toSentence(row.reason),
     saved: [["Reason", (row) => row.reason]],
   },
 ];
@@ -129,42 +131,42 @@ const columns: Column<BatchResult>[] = [
 function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
   const [outcome, setOutcome] = useState<Outcome>("all");
   const counts = countsOf(batch);
-  const read = useAnswer(
+  const read = useApiQuery(
     ["batch results", workspace, String(batch.number), outcome, batch.state],
-    (signal) => listResults(workspace, batch.number, outcomes[outcome], shown, signal),
+    (signal) => listResults(workspace, batch.number, outcomes[outcome], MAX_SHOWN_RESULTS, signal),
     { every: batch.endedAt === undefined && 3_000, keep: 4 },
   );
   const cells = async () => {
     await startDownload(workspace, "BATCH_RESULTS", String(batch.number));
     return listResults(workspace, batch.number, outcomes[outcome]).then(
       ({ results }) => savedCells(columns, results),
-      (error: unknown) => Promise.reject(new Failed(toApiError(error))),
+      (error: unknown) => Promise.reject(new OperationError(toApiError(error))),
     );
   };
   const options = outcomeNames
     .filter((name) => name === outcome || name === "all" || counts[name] > 0n)
-    .map((name) => [name, `${titleOf(name)} (${number(counts[name])})`] as const);
+    .map((name) => [name, `${titleOf(name)} (${formatNumber(counts[name])})`] as const);
   return (
     <Panel
       title="Results"
-      beside={<Choice label="Result" value={outcome} options={options} choose={setOutcome} />}
+      beside={<ChoiceGroup label="Result" value={outcome} options={options} choose={setOutcome} />}
       flush
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ results, more }) =>
           results.length === 0 ? (
-            <Empty title="No records" />
+            <EmptyState title="No records" />
           ) : (
             <>
               <div className={style.above}>
-                <Quiet>{more && `Showing the first ${shown}. The export has all of them.`}</Quiet>
+                <MutedText>{more && `Showing the first ${MAX_SHOWN_RESULTS}. The export has all of them.`}</MutedText>
                 <SaveTable file={`batch-${batch.number}`} cells={cells} />
               </div>
               <Table caption="Results" columns={columns} rows={results} keyOf={(row) => String(results.indexOf(row))} />
             </>
           )
         }
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -175,21 +177,23 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
   const totals = (["done", "skipped", "refused", "cancelled"] as const).filter((name) => counts[name] > 0n);
   return (
     <>
-      {batch.note !== "" && <Notice tone="warn">{sentence(batch.note)}</Notice>}
+      {batch.note !== "" && <Notice tone="warn">{toSentence(batch.note)}</Notice>}
       {batch.missingShards.length > 0 && (
-        <Notice tone="warn">The counts are incomplete: {many(batch.missingShards.length, "shard")} unavailable.</Notice>
+        <Notice tone="warn">
+          The counts are incomplete: {pluralise(batch.missingShards.length, "shard")} unavailable.
+        </Notice>
       )}
       <Panel title="Details">
         <dl className={style.details}>
           <dt>Progress</dt>
           <dd>
             <Progress batch={batch} />
-            {totals.length > 0 && <p>{totals.map((name) => `${number(counts[name])} ${name}`).join(", ")}</p>}
+            {totals.length > 0 && <p>{totals.map((name) => `${formatNumber(counts[name])} ${name}`).join(", ")}</p>}
             {batch.reasons.map(({ outcome, reason, count }) => (
               <p key={`${outcome} ${reason}`}>
-                <Quiet>
-                  {number(count)} {nameOf(outcome)}: {reason}
-                </Quiet>
+                <MutedText>
+                  {formatNumber(count)} {nameOf(outcome)}: {reason}
+                </MutedText>
               </p>
             ))}
           </dd>
@@ -203,17 +207,21 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
           </dd>
           <dt>{batch.endedAt === undefined ? "Rate" : "Ended"}</dt>
           <dd>
-            {batch.endedAt === undefined ? `${many(batch.rate, "record")} per second` : <Time at={batch.endedAt} />}
+            {batch.endedAt === undefined ? (
+              `${pluralise(batch.rate, "record")} per second`
+            ) : (
+              <Time at={batch.endedAt} />
+            )}
           </dd>
         </dl>
       </Panel>
       {batch.hasResults && <Results workspace={workspace} batch={batch} />}
       {!batch.hasResults && batch.total !== undefined && (
         <p>
-          <Quiet>The results for individual records are no longer kept.</Quiet>
+          <MutedText>The results for individual records are no longer kept.</MutedText>
         </p>
       )}
-      <AsCommand>{`sojourn batch show ${batch.number}`}</AsCommand>
+      <CliEquivalent>{`sojourn batch show ${batch.number}`}</CliEquivalent>
     </>
   );
 }
@@ -238,7 +246,7 @@ export function BatchPage({ workspace, id }: { workspace: string; id: number }) 
         </>
       }
     >
-      <Shown read={read}>{(found) => <Details workspace={workspace} batch={found} />}</Shown>
+      <ReadResult read={read}>{(found) => <Details workspace={workspace} batch={found} />}</ReadResult>
     </Page>
   );
 }

@@ -2,8 +2,19 @@
 import { Link, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { type Batch, Batches, describeOperation } from "../../api/executions/batches";
-import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Shown, Table, Tag, Time } from "../../components";
-import { number } from "../../format/numbers";
+import {
+  CliEquivalent,
+  buttonClass,
+  type Column,
+  EmptyState,
+  Page,
+  Panel,
+  ReadResult,
+  Table,
+  Tag,
+  Time,
+} from "../../components";
+import { formatNumber } from "../../format/numbers";
 import { BatchPage } from "./batch";
 import { Controls, Progress, StateTag } from "./status";
 
@@ -28,7 +39,7 @@ function BatchList({ workspace }: { workspace: string }) {
       render: ({ counts }) =>
         counts?.refused ? (
           <Tag tone="warn" icon="warning">
-            {number(counts.refused)}
+            {formatNumber(counts.refused)}
           </Tag>
         ) : null,
     },
@@ -45,12 +56,12 @@ function BatchList({ workspace }: { workspace: string }) {
   return (
     <Page title="Batches" named="Batches">
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ batches }) =>
             batches.length > 0 ? (
               <Table caption="Batches" columns={columns} rows={batches} keyOf={(row) => String(row.number)} />
             ) : (
-              <Empty
+              <EmptyState
                 title="No batches yet"
                 action={
                   <Link to={{ page: "executions", filter: {} }} className={buttonClass({ look: "primary" })}>
@@ -59,12 +70,12 @@ function BatchList({ workspace }: { workspace: string }) {
                 }
               >
                 A batch changes all records that match a filter. Filter the records, then choose Change all.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>sojourn batch list</AsCommand>
+      <CliEquivalent>sojourn batch list</CliEquivalent>
     </Page>
   );
 }

@@ -1,18 +1,27 @@
 // A batch's state and progress, and the controls that change them.
 import { useState } from "react";
 import { usePermissions } from "../../routing";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import {
   type Batch,
   Batches,
   BatchState,
   describeOperation,
-  operationNeeds,
-  processed,
+  operationPermissions,
+  processedCount,
 } from "../../api/executions/batches";
-import { Button, Decision, type IconName, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
-import { bind } from "../../components/submit";
-import { number } from "../../format/numbers";
+import {
+  Button,
+  ConfirmDialog,
+  type IconName,
+  MutedText,
+  Tag,
+  TextField,
+  type Tone,
+  useActorFields,
+} from "../../components";
+import { bindInput } from "../../components/submit";
+import { formatNumber } from "../../format/numbers";
 import style from "./batches.module.css";
 
 const states: Record<BatchState, readonly [label: string, tone: Tone, icon: IconName]> = {
@@ -37,12 +46,12 @@ export function StateTag({ batch }: { batch: Batch }) {
 
 export function Progress({ batch }: { batch: Batch }) {
   if (batch.total === undefined) return null;
-  if (batch.total === 0n) return <Quiet>No records</Quiet>;
-  const done = processed(batch);
+  if (batch.total === 0n) return <MutedText>No records</MutedText>;
+  const done = processedCount(batch);
   return (
     <span className={style.progress}>
       <progress aria-label={`Progress of batch ${batch.number}`} value={Number(done)} max={Number(batch.total)} />
-      {number(done)} of {number(batch.total)}
+      {formatNumber(done)} of {formatNumber(batch.total)}
     </span>
   );
 }
@@ -72,18 +81,18 @@ interface Props {
 }
 
 function ControlDialog({ workspace, batch, control, close }: Props & { control: Control; close: () => void }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [rate, setRate] = useState(String(batch.rate));
   const { verb, done, text } = controls[control];
   const act = async () => {
     const request = { workspace, number: batch.number, actor: who.actor() };
     await (control === "resume"
-      ? change(Batches.method.resume, { ...request, rate: Number(rate) })
-      : change(Batches.method[control], request));
+      ? callWrite(Batches.method.resume, { ...request, rate: Number(rate) })
+      : callWrite(Batches.method[control], request));
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`${verb} batch ${batch.number}: ${describeOperation(batch)}`}
       verb={`${verb} batch`}
       danger={control === "cancel"}
@@ -93,9 +102,11 @@ function ControlDialog({ workspace, batch, control, close }: Props & { control: 
       done={`Batch ${batch.number} ${done}`}
     >
       <p>{text}</p>
-      {control === "resume" && <TextField label="Records per second" inputMode="numeric" {...bind(rate, setRate)} />}
+      {control === "resume" && (
+        <TextField label="Records per second" inputMode="numeric" {...bindInput(rate, setRate)} />
+      )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -105,7 +116,7 @@ export function Controls({ workspace, batch, small }: Props & { small?: boolean 
   const offered: Control[] = [];
   if (batch.state === BatchState.LISTING || batch.state === BatchState.RUNNING) offered.push("pause", "cancel");
   if (batch.state === BatchState.PAUSED) {
-    if (operationNeeds(batch.operation?.operation.case).every(can)) offered.push("resume");
+    if (operationPermissions(batch.operation?.operation.case).every(can)) offered.push("resume");
     offered.push("cancel");
   }
   return (

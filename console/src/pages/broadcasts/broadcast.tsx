@@ -1,16 +1,27 @@
 // One broadcast: its progress and results, and the controls that reschedule, pause, resume, cancel or resend it.
 import { useId, useState } from "react";
-import { go, useCan } from "../../routing";
-import { call, change, refreshAll, useAnswer, useRead } from "../../api";
+import { navigate, useCan } from "../../routing";
+import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
 import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences/audiences";
 import { Templates } from "../../api/messaging/templates";
-import { AsCommand, Button, Decision, Notice, Page, Panel, Quiet, Shown, Time, useWho } from "../../components";
+import {
+  CliEquivalent,
+  Button,
+  ConfirmDialog,
+  Notice,
+  Page,
+  Panel,
+  MutedText,
+  ReadResult,
+  Time,
+  useActorFields,
+} from "../../components";
 import { EmailView } from "../../components/email/email";
-import { useCeiling } from "../../components/reach";
+import { useRecipientLimit } from "../../components/reach";
 import { emailWithSamples } from "../../document/samples";
-import { many, number, percent } from "../../format/numbers";
-import { broadcastTitle, sentence } from "../../format/states";
-import { at, zoneName } from "../../format/times";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import { broadcastTitle, toSentence } from "../../format/states";
+import { formatTimePhrase, zoneName } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { Recipients } from "./recipients";
 import { type Content, ContentRows, Progress, StateTag } from "./status";
@@ -35,7 +46,7 @@ const controls = {
 } as const;
 type Control = keyof typeof controls;
 
-const offered: Partial<Record<BroadcastState, readonly Control[]>> = {
+const controlsByState: Partial<Record<BroadcastState, readonly Control[]>> = {
   [BroadcastState.SCHEDULED]: ["pause", "cancel"],
   [BroadcastState.SENDING]: ["pause", "cancel"],
   [BroadcastState.PAUSED]: ["resume", "cancel"],
@@ -49,9 +60,9 @@ interface Props {
 function ControlDialog({ workspace, broadcast, control, close }: Props & { control: Control; close: () => void }) {
   const { name, content, listed, atMost } = broadcast;
   const { verb, done, text } = controls[control];
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const mustCount = control === "resume" && listed === undefined;
-  const review = useAnswer(
+  const review = useApiQuery(
     ["broadcast size", useId()],
     (signal) =>
       call(
@@ -65,19 +76,19 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
   const members = review.data?.reach?.members;
   const isCounting = mustCount && !review.data && !review.error;
   const hasOutgrown = members !== undefined && members > atMost;
-  const ceiling = useCeiling(
+  const ceiling = useRecipientLimit(
     members,
-    `The audience now has ${many(members ?? 0, "member")}. The limit was ${number(atMost)}.`,
+    `The audience now has ${pluralise(members ?? 0, "member")}. The limit was ${formatNumber(atMost)}.`,
   );
   const act = async () => {
     const request = { workspace, name, actor: who.actor() };
     await (control === "resume"
-      ? change(Audiences.method.resumeBroadcast, { ...request, atMost: hasOutgrown ? ceiling.value : undefined })
-      : change(Audiences.method[`${control}Broadcast`], request));
+      ? callWrite(Audiences.method.resumeBroadcast, { ...request, atMost: hasOutgrown ? ceiling.value : undefined })
+      : callWrite(Audiences.method[`${control}Broadcast`], request));
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`${verb} ${broadcastTitle(name)}`}
       verb={`${verb} broadcast`}
       danger={control === "cancel"}
@@ -88,10 +99,10 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
       done={`Broadcast ${done}`}
     >
       <p>{text}</p>
-      {isCounting && <Quiet>Counting the recipients…</Quiet>}
+      {isCounting && <MutedText>Counting the recipients…</MutedText>}
       {hasOutgrown && ceiling.field}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -99,10 +110,10 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: C
   const { name, state } = broadcast;
   // A time with an offset, from the command line, has to be entered again.
   const [content, setContent] = useState(old.at === "" || isDateTime(old.at) ? old : { ...old, at: "T" });
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [now, isPaused] = [content.at === "", state === BroadcastState.PAUSED];
   const act = async () => {
-    await change(Audiences.method.rescheduleBroadcast, {
+    await callWrite(Audiences.method.rescheduleBroadcast, {
       workspace,
       name,
       at: content.at,
@@ -113,7 +124,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: C
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Reschedule “${broadcastTitle(name)}”`}
       verb={now && !isPaused ? "Send now" : "Reschedule broadcast"}
       ready={now || isDateTime(content.at)}
@@ -131,12 +142,12 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: C
       />
       {isPaused && <p>The broadcast stays paused until you resume it.</p>}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 const resend = (resendOf: string, { audience, everyone, exclude, template, topic }: Content) =>
-  go({
+  navigate({
     page: "new-broadcast",
     step: "message",
     resendOf,
@@ -150,10 +161,11 @@ const resend = (resendOf: string, { audience, everyone, exclude, template, topic
 function Results({ broadcast }: { broadcast: Broadcast }) {
   const { counts, listed, startsAt, endedAt, state } = broadcast;
   if (!counts || listed === undefined) {
-    const when = state === BroadcastState.SCHEDULED ? `${at(startsAt)} (${zoneName()})` : "when sending starts";
+    const when =
+      state === BroadcastState.SCHEDULED ? `${formatTimePhrase(startsAt)} (${zoneName()})` : "when sending starts";
     return (
       <Panel title="Results">
-        <Quiet>{endedAt === undefined ? `Recipients are selected ${when}.` : "Nothing was sent."}</Quiet>
+        <MutedText>{endedAt === undefined ? `Recipients are selected ${when}.` : "Nothing was sent."}</MutedText>
       </Panel>
     );
   }
@@ -161,7 +173,8 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
     <div>
       <dt>{title}</dt>
       <dd>
-        <b>{number(count)}</b> {isShare && counts.sent > 0n && <Quiet>({percent(count, counts.sent)})</Quiet>}
+        <b>{formatNumber(count)}</b>{" "}
+        {isShare && counts.sent > 0n && <MutedText>({formatPercent(count, counts.sent)})</MutedText>}
       </dd>
     </div>
   );
@@ -180,11 +193,12 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
           {figure("Failed", counts.failed)}
         </dl>
         {counts.skipped > 0n && (
-          <Quiet>
+          <MutedText>
             Members are skipped if they can’t be contacted, are excluded, have left the audience, or the broadcast ends
             first.
-            {counts.timePassed > 0n && ` The local time had already passed for ${number(counts.timePassed)} of them.`}
-          </Quiet>
+            {counts.timePassed > 0n &&
+              ` The local time had already passed for ${formatNumber(counts.timePassed)} of them.`}
+          </MutedText>
         )}
       </div>
     </Panel>
@@ -195,15 +209,15 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
 function Message({ workspace, name }: { workspace: string; name: string }) {
   const read = useRead(Templates.method.preview, { workspace, name }, { every: false });
   return (
-    <Panel title="Email" beside={<Quiet>The current template, with sample values</Quiet>}>
+    <Panel title="Email" beside={<MutedText>The current template, with sample values</MutedText>}>
       {read.error?.missing ? (
-        <Quiet>The template has been deleted.</Quiet>
+        <MutedText>The template has been deleted.</MutedText>
       ) : (
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {({ email, error }) =>
-            email ? <EmailView email={emailWithSamples(email)} /> : <Notice tone="warn">{sentence(error)}</Notice>
+            email ? <EmailView email={emailWithSamples(email)} /> : <Notice tone="warn">{toSentence(error)}</Notice>
           }
-        </Shown>
+        </ReadResult>
       )}
     </Panel>
   );
@@ -214,9 +228,9 @@ function Details({ workspace, broadcast }: Props) {
   const mayList = useCan("executions.read");
   return (
     <>
-      {note !== "" && <Notice tone="warn">{sentence(note)}</Notice>}
+      {note !== "" && <Notice tone="warn">{toSentence(note)}</Notice>}
       {missingShards.length > 0 && (
-        <Notice tone="warn">The counts are incomplete: {many(missingShards.length, "shard")} unavailable.</Notice>
+        <Notice tone="warn">The counts are incomplete: {pluralise(missingShards.length, "shard")} unavailable.</Notice>
       )}
       <Results broadcast={broadcast} />
       {mayList && !!broadcast.listed && <Recipients workspace={workspace} name={name} />}
@@ -226,7 +240,7 @@ function Details({ workspace, broadcast }: Props) {
           <dl className={style.details}>
             {content && <ContentRows workspace={workspace} content={content} zone={timeZone} />}
             <dt>Limit</dt>
-            <dd>{many(atMost, "member")}</dd>
+            <dd>{pluralise(atMost, "member")}</dd>
             <dt>Created</dt>
             <dd>
               <Time at={createdAt} /> by {actor}
@@ -242,7 +256,7 @@ function Details({ workspace, broadcast }: Props) {
           </dl>
         </Panel>
       </div>
-      <AsCommand>{`sojourn broadcast show ${name}`}</AsCommand>
+      <CliEquivalent>{`sojourn broadcast show ${name}`}</CliEquivalent>
     </>
   );
 }
@@ -274,7 +288,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
                 Resend to non-openers…
               </Button>
             )}
-            {offered[broadcast.state]
+            {controlsByState[broadcast.state]
               ?.filter((control) => control !== "resume" || mayPublish)
               .map((control) => (
                 <Button key={control} needs="executions.act" onClick={() => setOpen(control)}>
@@ -285,7 +299,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
         )
       }
     >
-      <Shown read={read}>{(found) => <Details workspace={workspace} broadcast={found} />}</Shown>
+      <ReadResult read={read}>{(found) => <Details workspace={workspace} broadcast={found} />}</ReadResult>
       {broadcast && content && open === "reschedule" && (
         <RescheduleDialog workspace={workspace} broadcast={broadcast} old={content} close={close} />
       )}

@@ -3,10 +3,21 @@ import { Link, useCan, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, type Broadcast, BroadcastState } from "../../api/audiences/audiences";
-import { AsCommand, buttonClass, type Column, Empty, Notice, Page, Panel, Shown, Table, Time } from "../../components";
-import { many, number, percent } from "../../format/numbers";
+import {
+  CliEquivalent,
+  buttonClass,
+  type Column,
+  EmptyState,
+  Notice,
+  Page,
+  Panel,
+  ReadResult,
+  Table,
+  Time,
+} from "../../components";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
-import { moment, periodName, zoneName } from "../../format/times";
+import { formatDateTime, periodName, zoneName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
 import { StateTag } from "./status";
 
@@ -23,7 +34,8 @@ const shareColumn = (key: "opened" | "clicked" | "unsubscribed", title: string):
   key,
   title,
   number: true,
-  render: ({ counts }) => (counts?.sent ? `${number(counts[key])} (${percent(counts[key], counts.sent)})` : "–"),
+  render: ({ counts }) =>
+    counts?.sent ? `${formatNumber(counts[key])} (${formatPercent(counts[key], counts.sent)})` : "–",
 });
 
 function BroadcastList({ workspace }: { workspace: string }) {
@@ -56,7 +68,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
         content?.local ? (
           `${periodName(content.at.slice(0, 10))}, ${content.at.slice(11, 16)} local time`
         ) : state === BroadcastState.SCHEDULED || state === BroadcastState.PAUSED ? (
-          `${moment(startsAt)} (${zoneName()})`
+          `${formatDateTime(startsAt)} (${zoneName()})`
         ) : (
           <Time at={startsAt} />
         ),
@@ -65,7 +77,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
       key: "sent",
       title: "Sent",
       number: true,
-      render: ({ counts, listed }) => (listed === undefined ? "–" : number(counts?.sent ?? 0)),
+      render: ({ counts, listed }) => (listed === undefined ? "–" : formatNumber(counts?.sent ?? 0)),
     },
     shareColumn("opened", "Opened"),
     shareColumn("clicked", "Clicked"),
@@ -75,28 +87,30 @@ function BroadcastList({ workspace }: { workspace: string }) {
     <Page
       title="Broadcasts"
       named="Broadcasts"
-      beside={all.length > 0 && many(all.length, "broadcast")}
+      beside={all.length > 0 && pluralise(all.length, "broadcast")}
       actions={<NewBroadcast primary={all.length > 0}>New broadcast</NewBroadcast>}
     >
-      {missing > 0 && <Notice tone="warn">The counts are incomplete: {many(missing, "shard")} unavailable.</Notice>}
+      {missing > 0 && (
+        <Notice tone="warn">The counts are incomplete: {pluralise(missing, "shard")} unavailable.</Notice>
+      )}
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {() =>
             all.length > 0 ? (
               <Table caption="Broadcasts" columns={columns} rows={all} keyOf={({ name }) => name} />
             ) : (
-              <Empty
+              <EmptyState
                 icon="send"
                 title="No broadcasts yet"
                 action={<NewBroadcast primary>Create a broadcast</NewBroadcast>}
               >
                 A broadcast sends one email to an audience or to everyone, now or at a time that you choose.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>sojourn broadcast list</AsCommand>
+      <CliEquivalent>sojourn broadcast list</CliEquivalent>
     </Page>
   );
 }

@@ -1,5 +1,5 @@
 // Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
-import { type BroadcastStep, broadcastSteps, go, type WorkspaceRoute } from "../../routing";
+import { type BroadcastStep, broadcastSteps, navigate, type WorkspaceRoute } from "../../routing";
 import { Button, Page } from "../../components";
 import { broadcastTitle, titleOf } from "../../format/states";
 import style from "./broadcasts.module.css";
@@ -7,11 +7,11 @@ import { Review } from "./review";
 import type { Content } from "./status";
 import { AudienceStep, isDateTime, MessagePreview, MessageStep, TimeStep } from "./steps";
 
-type Place = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
+type NewBroadcastRoute = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
 
 const forms = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
-export default function NewBroadcastPage({ place }: { place: Place }) {
+export default function NewBroadcastPage({ place }: { place: NewBroadcastRoute }) {
   const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
   const { everyone = false, exclude = [], resendOf = "" } = place;
   const content: Content = { audience, everyone, exclude, resendOf, template, topic, at, local: local && at !== "" };
@@ -19,7 +19,7 @@ export default function NewBroadcastPage({ place }: { place: Place }) {
   const furthest = [everyone || audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
-  const show = (next: BroadcastStep | undefined) => go({ ...place, step: next });
+  const show = (next: BroadcastStep | undefined) => navigate({ ...place, step: next });
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
   const Form = step === "review" ? undefined : forms[step];
   const title = resendOf === "" ? "New broadcast" : `Resend “${broadcastTitle(resendOf)}”`;
@@ -46,7 +46,7 @@ export default function NewBroadcastPage({ place }: { place: Place }) {
             <Form
               workspace={workspace}
               content={content}
-              choose={(choices) => go({ ...place, step, ...choices }, true)}
+              choose={(choices) => navigate({ ...place, step, ...choices }, true)}
             />
             <div className={style.buttons}>
               {back}

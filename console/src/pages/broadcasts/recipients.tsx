@@ -11,11 +11,11 @@ import {
   useMessages,
 } from "../../api/messaging/messages";
 import { startDownload } from "../../api/customers/start-download";
-import { type Column, Panel, SaveTable, Shown, usePager } from "../../components";
+import { type Column, Panel, SaveTable, ReadResult, usePager } from "../../components";
 import { Select } from "../../components/conditions/controls";
 import type { Cell } from "../../components/csv";
 import { MessageTable } from "../../components/message-table";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { titleOf } from "../../format/states";
 import { toDate } from "../../format/times";
 import style from "./broadcasts.module.css";
@@ -45,7 +45,7 @@ const dateOf = (time: bigint | undefined) => (time === undefined ? undefined : t
 async function allRecipients(query: MessageQuery): Promise<Cell[][]> {
   await startDownload(query.workspace, "CUSTOMERS");
   const { items } = await listMessages(query, Number.POSITIVE_INFINITY).catch((error: unknown) =>
-    Promise.reject(new Failed(toApiError(error))),
+    Promise.reject(new OperationError(toApiError(error))),
   );
   const rows = items.map((row) => {
     const texts: Cell[] = [row.customer?.value, row.address, statusTitle(row.status), row.reason];
@@ -79,9 +79,9 @@ export function Recipients({ workspace, name }: { workspace: string; name: strin
         </div>
       }
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {(page) => <MessageTable page={page} pager={pager} caption="Recipients" columns={columns} />}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

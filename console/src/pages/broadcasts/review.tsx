@@ -1,29 +1,29 @@
 // The last step of a new broadcast: who will be contacted, who will not and why, and the confirmation.
 import { type ReactNode, useId, useRef, useState } from "react";
-import { go } from "../../routing";
-import { call, change, refreshAll, useAnswer } from "../../api";
+import { navigate } from "../../routing";
+import { call, callWrite, refreshAll, useApiQuery } from "../../api";
 import { useAudiences } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, countTimeout } from "../../api/audiences/audiences";
 import {
   announce,
-  AsCommand,
+  CliEquivalent,
   Button,
-  Check,
+  Checkbox,
   ErrorBox,
   MoreOptions,
   Notice,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   TextField,
-  useWho,
+  useActorFields,
   useWrite,
 } from "../../components";
-import { ReachSummary, useCeiling } from "../../components/reach";
-import { Failed, refusal } from "../../format/api-error";
-import { many } from "../../format/numbers";
-import { quoted } from "../../format/shell";
-import { sentence } from "../../format/states";
+import { ReachSummary, useRecipientLimit } from "../../components/reach";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { pluralise } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
+import { toSentence } from "../../format/states";
 import { dayKey, now } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type Content, ContentRows } from "./status";
@@ -39,11 +39,14 @@ const proposeName = ({ template, at, resendOf }: Content) =>
     .slice(0, resendOf ? 30 : 37)}${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(now())}`;
 
 const nameTaken = (name: string) =>
-  new Failed(
-    refusal(`The broadcast ${name} already exists`, "Nothing more was sent. To send another one, choose a new name."),
+  new OperationError(
+    localRefusal(
+      `The broadcast ${name} already exists`,
+      "Nothing more was sent. To send another one, choose a new name.",
+    ),
   );
 
-function command(name: string, content: Content, atMost: bigint | undefined) {
+function cliCommand(name: string, content: Content, atMost: bigint | undefined) {
   const { audience, everyone, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
   const flags = Object.entries({
     audience,
@@ -53,25 +56,25 @@ function command(name: string, content: Content, atMost: bigint | undefined) {
     at,
     "at-most": String(atMost ?? ""),
   });
-  const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${quoted(value)}`));
+  const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${shellQuote(value)}`));
   if (everyone) given.unshift("--everyone");
-  given.push(...exclude.map((one) => `--exclude ${quoted(one)}`));
+  given.push(...exclude.map((one) => `--exclude ${shellQuote(one)}`));
   if (local) given.push("--local");
   if (oncePerAddress) given.push("--once-per-address");
-  return ["sojourn broadcast send", quoted(name), ...given].join(" ");
+  return ["sojourn broadcast send", shellQuote(name), ...given].join(" ");
 }
 
 export function Review({ workspace, choices, back }: { workspace: string; choices: Content; back: ReactNode }) {
   const [oncePerAddress, setOncePerAddress] = useState(true);
   const content = { ...choices, oncePerAddress };
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(() => proposeName(content));
   const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
   const sample = useSample(workspace, content);
   // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
-  const read = useAnswer(
+  const read = useApiQuery(
     ["broadcast review", useId(), oncePerAddress],
     (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, countTimeout),
     { every: false, when: !isComputing },
@@ -84,7 +87,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
   }
   const reach = read.error ? undefined : read.data?.reach;
   const isNow = content.at === "";
-  const ceiling = useCeiling(
+  const ceiling = useRecipientLimit(
     reach?.members,
     `If the audience is larger when sending starts, nothing is sent${isNow ? "" : " and the broadcast pauses"}.`,
   );
@@ -93,18 +96,20 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
   const send = useWrite(async () => {
     ceiling.freeze();
     const request = { workspace, name, content, atMost: ceiling.value, actor: who.actor() };
-    const { duplicate } = await change(Audiences.method.sendBroadcast, request, countTimeout).catch((error: Failed) => {
-      if (error.apiError.unknown) unanswered.current.add(name);
-      throw error.apiError.cause === "exists" ? nameTaken(name) : error;
-    });
+    const { duplicate } = await callWrite(Audiences.method.sendBroadcast, request, countTimeout).catch(
+      (error: OperationError) => {
+        if (error.apiError.unknown) unanswered.current.add(name);
+        throw error.apiError.cause === "exists" ? nameTaken(name) : error;
+      },
+    );
     if (duplicate && !unanswered.current.has(name)) throw nameTaken(name);
     announce(isNow ? "Broadcast started" : "Broadcast scheduled");
-    go({ page: "broadcasts", name }, true);
+    navigate({ page: "broadcasts", name }, true);
     void refreshAll();
   });
   const isReady =
     reach && (reach.reached > 0n || !isNow) && ceiling.value !== undefined && isName(name) && who.needs.length === 0;
-  const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? many(reach.reached, "customer") : "members"}`;
+  const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? pluralise(reach.reached, "customer") : "members"}`;
   return (
     <>
       <Panel title="Review">
@@ -116,7 +121,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
               zone={read.data?.timeZone ?? "the workspace’s time zone"}
             />
           </dl>
-          <Check
+          <Checkbox
             label="Send once per address"
             hint="Members who share an email address get one email between them."
             checked={oncePerAddress}
@@ -127,27 +132,27 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
             <Notice tone="warn">The audience is still being computed. The counts will appear when it is ready.</Notice>
           )}
           {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
-          <Shown read={read} lines={2}>
+          <ReadResult read={read} lines={2}>
             {({ warnings }) =>
               reach && (
                 <>
                   <ReachSummary reach={reach} verb="be contacted" noun={content.everyone ? "customer" : "member"} />
-                  <Quiet>
+                  <MutedText>
                     These are today’s numbers. Membership, consent and frequency caps are checked again as each email is
                     sent.
                     {!isNow &&
                       ceiling.value !== undefined &&
-                      ` The broadcast pauses if the audience grows beyond ${many(ceiling.value, "member")} before it starts.`}
-                  </Quiet>
+                      ` The broadcast pauses if the audience grows beyond ${pluralise(ceiling.value, "member")} before it starts.`}
+                  </MutedText>
                   {warnings.map((warning) => (
                     <Notice key={warning} tone="warn">
-                      {sentence(warning)}
+                      {toSentence(warning)}
                     </Notice>
                   ))}
                 </>
               )
             }
-          </Shown>
+          </ReadResult>
           <SampleError sample={sample.data} />
           <MoreOptions needed={!isName(name) || !!send.error || (!!reach && ceiling.value === undefined)}>
             <div className={style.pair}>
@@ -177,7 +182,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
           {send.busy ? "Working…" : send.error?.unknown ? "Try again" : verb}
         </Button>
       </div>
-      <AsCommand>{command(name, content, ceiling.value)}</AsCommand>
+      <CliEquivalent>{cliCommand(name, content, ceiling.value)}</CliEquivalent>
     </>
   );
 }

@@ -4,9 +4,9 @@ import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences/audiences";
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
-import { list, number } from "../../format/numbers";
+import { formatList, formatNumber } from "../../format/numbers";
 import { broadcastTitle, titleOf } from "../../format/states";
-import { day, micros, parseDay } from "../../format/times";
+import { formatDay, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 
 const states: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
@@ -34,7 +34,7 @@ export function Progress({ broadcast: { name, listed, counts } }: { broadcast: B
   return (
     <span className={style.progress}>
       <progress aria-label={`Progress of ${name}`} value={Number(done)} max={Number(listed)} />
-      {number(done)} of {number(listed)} done
+      {formatNumber(done)} of {formatNumber(listed)} done
     </span>
   );
 }
@@ -54,7 +54,7 @@ export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: st
   // The command line also accepts a time with an offset.
   if (!start) return at;
   // Passing 1970 as today forces the weekday and year to be shown.
-  return `${day(micros(start), 0n)} at ${time}, in ${local ? "each customer’s time zone" : zone}`;
+  return `${formatDay(toMicros(start), 0n)} at ${time}, in ${local ? "each customer’s time zone" : zone}`;
 }
 
 /** The rows of a description list that say what is sent, to whom and when. */
@@ -79,7 +79,7 @@ export function ContentRows({ workspace, content, zone }: { workspace: string; c
       {exclude.length > 0 && (
         <>
           <dt>Except</dt>
-          <dd>{list(exclude.map(audienceTitle))}</dd>
+          <dd>{formatList(exclude.map(audienceTitle))}</dd>
         </>
       )}
       {content.oncePerAddress && (

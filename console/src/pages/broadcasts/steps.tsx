@@ -1,19 +1,19 @@
 // The first three steps of a new broadcast: its audience, message and time.
 import { Link } from "../../routing";
-import { call, Customers, useAnswer, useRead } from "../../api";
+import { call, Customers, useApiQuery, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
 import { useWorkspace } from "../../api/workspaces/workspaces";
-import { Button, Check, Icon, Notice, Panel, Quiet, SelectField, Shown, TextField } from "../../components";
+import { Button, Checkbox, Icon, Notice, Panel, MutedText, SelectField, ReadResult, TextField } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
 import { audienceLabel } from "../../document/measure";
-import { many } from "../../format/numbers";
-import { sentence, titleOf } from "../../format/states";
-import { dayKey, micros, parseDay } from "../../format/times";
+import { pluralise } from "../../format/numbers";
+import { toSentence, titleOf } from "../../format/states";
+import { dayKey, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type Content, timeWords } from "./status";
 
@@ -44,7 +44,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
   const others = read.data?.audiences.filter((one) => one !== chosen && !exclude.includes(one.name)) ?? [];
   return (
     <Panel title="Who gets it?">
-      <Shown read={read} lines={2}>
+      <ReadResult read={read} lines={2}>
         {({ audiences }) => (
           <div className={style.stack}>
             <SelectField
@@ -69,7 +69,8 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
               <option value={EVERYONE}>Everyone</option>
               {audiences.map((one) => (
                 <option key={one.name} value={one.name}>
-                  {audienceTitle(one)} ({one.state === AudienceState.READY ? many(one.members, "member") : "computing"})
+                  {audienceTitle(one)} (
+                  {one.state === AudienceState.READY ? pluralise(one.members, "member") : "computing"})
                 </option>
               ))}
             </SelectField>
@@ -115,14 +116,14 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
             </p>
           </div>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
 
 /** The email as one of the members would get it. */
 export function useSample(workspace: string, { audience, everyone, template }: Content) {
-  return useAnswer(
+  return useApiQuery(
     ["broadcast sample", workspace, audience, template],
     async (signal) => {
       const [first] = everyone
@@ -147,7 +148,7 @@ export function useSample(workspace: string, { audience, everyone, template }: C
 export const SampleError = ({ sample }: { sample: ReturnType<typeof useSample>["data"] }) =>
   sample?.error && (
     <Notice tone="bad">
-      <b>This email would fail for {sample.recipient}.</b> {sentence(sample.error)}
+      <b>This email would fail for {sample.recipient}.</b> {toSentence(sample.error)}
     </Notice>
   );
 
@@ -159,7 +160,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
   const original = useOriginal(workspace, resendOf);
   return (
     <Panel title="What do they get?">
-      <Shown read={read} lines={2}>
+      <ReadResult read={read} lines={2}>
         {() => (
           <div className={style.stack}>
             <div className={style.pair}>
@@ -205,7 +206,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
             </p>
           </div>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -213,20 +214,20 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
 export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
   const sample = useSample(workspace, content);
   return (
-    <Panel title="Preview" beside={sample.data && <Quiet>For {sample.data.recipient}</Quiet>}>
-      <Shown read={sample}>
+    <Panel title="Preview" beside={sample.data && <MutedText>For {sample.data.recipient}</MutedText>}>
+      <ReadResult read={sample}>
         {(shown) => (
           <div className={style.stack}>
             <SampleError sample={shown} />
             {shown.warnings.map((warning) => (
               <Notice key={warning} tone="warn">
-                {sentence(warning)}
+                {toSentence(warning)}
               </Notice>
             ))}
             {shown.email && <EmailView email={shown.email} />}
           </div>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -245,25 +246,25 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
   const { at, local } = content;
   const [date = "", time = ""] = at.split("T");
   const schedule = (isLocal: boolean) =>
-    choose({ local: isLocal, at: at || `${dayKey(micros(Date.now() + 86_400_000))}T09:00` });
+    choose({ local: isLocal, at: at || `${dayKey(toMicros(Date.now() + 86_400_000))}T09:00` });
   const radio = { type: "radio", name: "time" };
   return (
     <div className={style.stack}>
       <div className={style.options} role="radiogroup" aria-label="Time to send">
-        <Check
+        <Checkbox
           {...radio}
           label="Immediately"
           checked={at === ""}
           onChange={() => choose({ at: undefined, local: undefined })}
         />
-        <Check
+        <Checkbox
           {...radio}
           label="At the same moment for everyone"
           hint={`In the workspace’s time zone, ${zone}.`}
           checked={at !== "" && !local}
           onChange={() => schedule(false)}
         />
-        <Check
+        <Checkbox
           {...radio}
           label="At each customer’s local time"
           hint={`Uses their time_zone or timezone attribute. The fallback is ${zone}.`}
@@ -288,7 +289,7 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
         </div>
       )}
       {isDateTime(at) && <p>{timeWords(content, zone)}.</p>}
-      <Quiet>Quiet hours and frequency caps still apply.</Quiet>
+      <MutedText>Quiet hours and frequency caps still apply.</MutedText>
     </div>
   );
 }

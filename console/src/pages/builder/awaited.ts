@@ -1,5 +1,5 @@
 // Edits that concern awaited actions: their result names, and transitions that wait for a task.
-import { type Action, type Path, type Stage, type Value, isMap, plain, valueAt } from "../../document";
+import { type Action, type Path, type Stage, type Value, isMap, parsePlainValue, valueAt } from "../../document";
 import {
   awaitedNames,
   completionOf,
@@ -7,8 +7,8 @@ import {
   printCompletion,
   withResultsRenamed,
 } from "../../document/results";
-import { type Edit, append, put, together } from "./edits";
-import { newWay, stageOf } from "./gestures";
+import { type Edit, append, setOrRemove, combineEdits } from "./edits";
+import { newTransition, stageOf } from "./gestures";
 
 /**
  * Renames the result of the action at `path`. Conditions are updated too, unless another action shares the old name.
@@ -16,15 +16,15 @@ import { newWay, stageOf } from "./gestures";
 export const renameResult =
   (path: Path, from: string, to: string): Edit =>
   (text) => {
-    const root = plain(text) ?? null;
+    const root = parsePlainValue(text) ?? null;
     const shared = awaitedNames(root).filter((name) => name === from).length > 1;
     const edits = (value: Value, at: Path): Edit[] => {
       if (Array.isArray(value)) return value.flatMap((item, index) => edits(item, [...at, index]));
       if (isMap(value)) return Object.entries(value).flatMap(([key, item]) => edits(item, [...at, key]));
       const renamed = withResultsRenamed(value, new Map([[from, to]]));
-      return renamed === value ? [] : [put(at, renamed)];
+      return renamed === value ? [] : [setOrRemove(at, renamed)];
     };
-    return together(...(shared ? [] : edits(root, [])), put([...path, "await"], to))(text);
+    return combineEdits(...(shared ? [] : edits(root, [])), setOrRemove([...path, "await"], to))(text);
   };
 
 /** The tasks that are created while the customer is in a stage. */
@@ -40,16 +40,16 @@ export const tasksOf = ({ actions, ways }: Stage): Action[] =>
 export const waitForTask =
   (stage: Stage, transition: Path, task: Action): Edit =>
   (text) => {
-    const root = plain(text) ?? null;
+    const root = parsePlainValue(text) ?? null;
     const name = task.awaited ?? freeResultName(root, "task");
     const used = stage.ways.flatMap(({ path }) => {
       const other = completionOf(valueAt(root, [...path, "when"]));
       return other?.name === name && "outcome" in other ? other.outcome : [];
     });
     const outcome = task.outcomes.find((one) => !used.includes(one));
-    return together(
-      ...(task.awaited === undefined ? [put([...task.path, "task", "await"], name)] : []),
-      put(
+    return combineEdits(
+      ...(task.awaited === undefined ? [setOrRemove([...task.path, "task", "await"], name)] : []),
+      setOrRemove(
         [...transition, "when"],
         printCompletion(outcome === undefined ? { name, status: "done" } : { name, outcome }),
       ),
@@ -58,7 +58,7 @@ export const waitForTask =
 
 /** Makes a transition wait for the stage's first task, which is added if there is none. */
 export const waitForFirstTask = (stageName: string, transition: Path): Edit =>
-  together(
+  combineEdits(
     (text) => {
       const stage = stageOf(text, stageName);
       if (!stage || tasksOf(stage).length > 0) return { changes: [] };
@@ -72,9 +72,9 @@ export const waitForFirstTask = (stageName: string, transition: Path): Edit =>
     },
   );
 
-export const newTaskWay =
+export const newTaskTransition =
   (stage: Stage): Edit =>
   (text) => {
-    const added = newWay(text, stage.name, "", "task");
-    return added.reveal ? together(() => added, waitForFirstTask(stage.name, added.reveal))(text) : added;
+    const added = newTransition(text, stage.name, "", "task");
+    return added.reveal ? combineEdits(() => added, waitForFirstTask(stage.name, added.reveal))(text) : added;
   };

@@ -1,14 +1,20 @@
 // The editable canvas, which also accepts blocks dropped from the palette.
 import { type DragEvent, type ReactNode, useMemo, useState } from "react";
-import type { Journey, Unreadable } from "../../document";
-import { Button, Empty, Icon, announce } from "../../components";
-import { type Chosen, Drawing, type Edits, type Route, figuresOf } from "../../components/drawing";
+import type { Journey, ParseError } from "../../document";
+import { Button, EmptyState, Icon, announce } from "../../components";
+import {
+  type DiagramSelection,
+  JourneyDiagram,
+  type EditCallbacks,
+  type TestRoute,
+  diagramMetrics,
+} from "../../components/drawing";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useMessagePeriod } from "../../api/analytics/daily";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
-import { connect } from "./gestures";
-import { BLOCK, addBlock } from "./palette";
+import { connectStages } from "./gestures";
+import { BLOCK_DRAG_TYPE, addBlock } from "./palette";
 import { canvasEdit } from "./shortcuts";
 import type { Problem } from "./use-problems";
 import type { useSelection } from "./use-selection";
@@ -19,10 +25,10 @@ interface BoardProps {
   /** The published journey whose customers the cards count. */
   counted: string | undefined;
   journey: Journey | undefined;
-  unreadable: Unreadable | undefined;
+  unreadable: ParseError | undefined;
   problems: readonly Problem[];
   selection: ReturnType<typeof useSelection>;
-  route: Route | undefined;
+  route: TestRoute | undefined;
   act: (edit: Edit) => void;
   /** Shown on a blank canvas, below the button that adds the first stage. */
   children?: ReactNode;
@@ -51,14 +57,14 @@ export function Board({
   );
   const period = useMessagePeriod(workspace, counted);
   const figures = useMemo(
-    () => (counting && report.data ? figuresOf(report.data, true) : undefined),
+    () => (counting && report.data ? diagramMetrics(report.data, true) : undefined),
     [counting, report.data],
   );
 
-  const edits = useMemo<Edits>(
+  const edits = useMemo<EditCallbacks>(
     () => ({
       reveal,
-      connect: (from, to) => act((text) => connect(text, from, to)),
+      connect: (from, to) => act((text) => connectStages(text, from, to)),
       key: (event) => {
         const edit = canvasEdit(event, stage, way);
         if (edit) act(edit);
@@ -68,7 +74,7 @@ export function Board({
     [act, reveal, stage, way],
   );
   const stageNamed = (name: string | undefined) => journey?.stages.find((one) => one.name === name);
-  const openForm = (next: Chosen) => {
+  const openForm = (next: DiagramSelection) => {
     const owner = stageNamed(next.stage);
     if (owner) reveal(owner.ways.find(({ number }) => number === next.way)?.path ?? [...owner.path, "title"]);
   };
@@ -78,10 +84,10 @@ export function Board({
     else announce("An end stage or a split cannot have transitions or timers.");
   };
   const drop = (event: DragEvent) => {
-    if (!event.dataTransfer.types.includes(BLOCK)) return;
+    if (!event.dataTransfer.types.includes(BLOCK_DRAG_TYPE)) return;
     event.preventDefault();
     const card = event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage]") : null;
-    add(event.dataTransfer.getData(BLOCK), card?.dataset["stage"]);
+    add(event.dataTransfer.getData(BLOCK_DRAG_TYPE), card?.dataset["stage"]);
   };
 
   return (
@@ -89,14 +95,14 @@ export function Board({
     // oxlint-disable-next-line jsx-a11y/no-static-element-interactions
     <div
       className={style.board}
-      onDragOver={(event) => event.dataTransfer.types.includes(BLOCK) && event.preventDefault()}
+      onDragOver={(event) => event.dataTransfer.types.includes(BLOCK_DRAG_TYPE) && event.preventDefault()}
       onDrop={drop}
     >
       {!journey ? (
-        <Empty title="The code cannot be read">Correct it in the Code tab to see the canvas.</Empty>
+        <EmptyState title="The code cannot be read">Correct it in the Code tab to see the canvas.</EmptyState>
       ) : journey.stages.length === 0 ? (
         <div className={style.blank}>
-          <Empty
+          <EmptyState
             title="Start with the first stage"
             action={
               <Button look="primary" onClick={() => add("Stage")}>
@@ -105,11 +111,11 @@ export function Board({
             }
           >
             Customers enter when the entry trigger fires, and transitions move them from stage to stage.
-          </Empty>
+          </EmptyState>
           {children}
         </div>
       ) : (
-        <Drawing
+        <JourneyDiagram
           journey={journey}
           as={narrow ? "table" : "drawing"}
           figures={figures}

@@ -1,11 +1,11 @@
 // The builder page: opens a draft and hands it to the workbench.
 import { useEffect, useState } from "react";
-import { go, read as readAddress } from "../../routing";
-import { Page, ErrorBox, Waiting } from "../../components";
+import { navigate, parseRoute } from "../../routing";
+import { Page, ErrorBox, LoadingSkeleton } from "../../components";
 import { newId } from "../../format/ids";
-import { useAnswer } from "../../api";
+import { useApiQuery } from "../../api";
 import { loadLocal, openDraft } from "./drafts";
-import type { BuilderPlace } from "./use-selection";
+import type { BuilderRoute } from "./use-selection";
 import { Workbench } from "./workbench";
 
 const newSession = (workspace: string, name: string | undefined) => ({
@@ -14,12 +14,12 @@ const newSession = (workspace: string, name: string | undefined) => ({
   local: loadLocal(workspace, name),
 });
 
-export default function Builder({ place }: { place: BuilderPlace }) {
+export default function Builder({ place }: { place: BuilderRoute }) {
   const { workspace } = place;
   // `place.draft` changes whenever an unpublished journey's ID is edited, so it is read only when a session starts.
   const [session, setSession] = useState(() => newSession(workspace, place.name ?? place.draft));
   const { name, local } = session;
-  const loaded = useAnswer(["draft", session.id], (signal) => openDraft(workspace, name, signal), {
+  const loaded = useApiQuery(["draft", session.id], (signal) => openDraft(workspace, name, signal), {
     when: !local,
     every: false,
   });
@@ -29,7 +29,7 @@ export default function Builder({ place }: { place: BuilderPlace }) {
   const misplaced = opened !== undefined && (opened.base === 0) !== (place.name === undefined);
   useEffect(() => {
     if (!misplaced) return;
-    go(
+    navigate(
       place.name === undefined ? { ...place, name, draft: undefined } : { ...place, name: undefined, draft: name },
       true,
     );
@@ -39,7 +39,7 @@ export default function Builder({ place }: { place: BuilderPlace }) {
   useEffect(() => {
     const draftOf = (url: string) => {
       const { pathname, hash } = new URL(url);
-      const other = readAddress(pathname, hash);
+      const other = parseRoute(pathname, hash);
       return other.page === "builder" && other.name === undefined ? other.draft : undefined;
     };
     const follow = ({ oldURL, newURL }: HashChangeEvent) => {
@@ -53,7 +53,7 @@ export default function Builder({ place }: { place: BuilderPlace }) {
     const title = name ?? "New journey";
     return (
       <Page title={title} named={`Edit ${title}`}>
-        {loaded.error ? <ErrorBox error={loaded.error} again={loaded.again} /> : <Waiting lines={8} />}
+        {loaded.error ? <ErrorBox error={loaded.error} again={loaded.again} /> : <LoadingSkeleton lines={8} />}
       </Page>
     );
   }

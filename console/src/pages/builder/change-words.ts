@@ -1,12 +1,14 @@
 // Describes the changes between two versions with titles and plain words, in place of IDs and expressions.
-import { read, titleOf } from "../../document";
+import { parseJourney, titleOf } from "../../document";
 import { actionKey } from "../../document/actions";
 import { conditionsIn, inPlainWords } from "../../document/sentences";
 import { ChangeKind, type JourneyChange } from "../../api";
 import { parsePlace } from "../../document/place";
 
-export function wordsFor(before: string, after: string) {
-  const [old, now] = [read(before), read(after)].map((reading) => ("journey" in reading ? reading : undefined));
+export function changeWording(before: string, after: string) {
+  const [old, now] = [parseJourney(before), parseJourney(after)].map((reading) =>
+    "journey" in reading ? reading : undefined,
+  );
   const stages = [now, old].flatMap((version) => version?.journey.stages ?? []);
   const conditions = [now, old].flatMap((version) => conditionsIn(version?.value));
   /** As in the new version, or else as in the old one. */
@@ -31,4 +33,4 @@ export function wordsFor(before: string, after: string) {
   return { title, change, warning };
 }
 
-export type Words = ReturnType<typeof wordsFor>;
+export type ChangeWording = ReturnType<typeof changeWording>;

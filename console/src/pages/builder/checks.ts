@@ -29,7 +29,7 @@ const requiredOfAction: Record<string, Record<string, string>> = {
   tag: CHOOSE_ENDPOINT,
 };
 
-export function check(root: Value): Finding[] {
+export function checkJourney(root: Value): Finding[] {
   const findings: Finding[] = [];
   const has = (path: Path) => valueAt(root, path) !== undefined;
   const require = (path: Path, message: string, warning = false) => {

@@ -1,23 +1,23 @@
 // The choice to make when somebody else has changed the draft.
 import type { Draft } from "../../api";
 import { Button, Icon } from "../../components";
-import { lines } from "../../document";
+import { diffLines } from "../../document";
 import { clockTime } from "../../format/times";
 import style from "./dialogs.module.css";
-import type { Work } from "./drafts";
+import type { DraftContent } from "./drafts";
 import { authorOf } from "./saved";
 
 interface ConflictProps {
-  mine: Work;
+  mine: DraftContent;
   theirs: Draft | undefined;
   take: () => void;
   overwrite: (theirs: Draft | undefined) => void;
 }
 
 /** Shows both drafts side by side. Nothing is overwritten until the user chooses one. */
-export default function Conflict({ mine, theirs, take, overwrite }: ConflictProps) {
+export default function ConflictDialog({ mine, theirs, take, overwrite }: ConflictProps) {
   const who = theirs && authorOf(theirs);
-  const all = theirs ? lines(theirs.text, mine.text, 3) : [];
+  const all = theirs ? diffLines(theirs.text, mine.text, 3) : [];
   const column = (title: string, sign: "-" | "+") => (
     <section aria-label={title}>
       <h2>{title}</h2>

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { apply, plain, valueAt } from "../../document";
-import { newTaskWay, renameResult } from "./awaited";
+import { applyChanges, parsePlainValue, valueAt } from "../../document";
+import { newTaskTransition, renameResult } from "./awaited";
 import { duplicateStage } from "./copy-stage";
 import type { Edit } from "./edits";
 import { newBranch, stageOf } from "./gestures";
@@ -22,13 +22,13 @@ function stage(name: string) {
   if (!found) throw new Error(`no stage ${name}`);
   return found;
 }
-const after = (edit: Edit, ...path: (string | number)[]) =>
-  valueAt(plain(apply(text, edit(text).changes)), ["stages", ...path]);
+const valueAfterEdit = (edit: Edit, ...path: (string | number)[]) =>
+  valueAt(parsePlainValue(applyChanges(text, edit(text).changes)), ["stages", ...path]);
 
 test("a copy waits for its own task, and leaves the original alone", () => {
   const edit: Edit = (now) => duplicateStage(now, stage("review"));
-  expect(after(edit, 0)).toEqual(valueAt(plain(text), ["stages", 0]));
-  expect(after(edit, 1)).toEqual({
+  expect(valueAfterEdit(edit, 0)).toEqual(valueAt(parsePlainValue(text), ["stages", 0]));
+  expect(valueAfterEdit(edit, 1)).toEqual({
     stage: "review_copy",
     title: "Review copy",
     enter: [{ task: { to: "desk", await: "task_3", outcomes: ["good", "bad"] } }],
@@ -40,7 +40,7 @@ test("a copy waits for its own task, and leaves the original alone", () => {
 });
 
 test("a task trigger adds a task with an unused result name", () => {
-  expect(after(newTaskWay(stage("empty")), 2)).toEqual({
+  expect(valueAfterEdit(newTaskTransition(stage("empty")), 2)).toEqual({
     stage: "empty",
     enter: [{ task: { await: "task_3" } }],
     transitions: [{ to: "", when: 'action.task_3.status == "done"' }],
@@ -49,13 +49,14 @@ test("a task trigger adds a task with an unused result name", () => {
 
 test("conditions follow a renamed result", () => {
   const edit = renameResult(["stages", 0, "enter", 0, "task"], "task", "check");
-  expect(after(edit, 0, "transitions", 0, "when")).toBe(
+  expect(valueAfterEdit(edit, 0, "transitions", 0, "when")).toBe(
     'action.check.result == "good" && action.score.status == "done"',
   );
 });
 
 test("a condition comes with Otherwise, unless that would cut a wait short", () => {
-  const branches = (name: string, index: number) => after((now) => newBranch(now, stage(name)), index, "transitions");
+  const branches = (name: string, index: number) =>
+    valueAfterEdit((now) => newBranch(now, stage(name)), index, "transitions");
   expect(branches("empty", 2)).toEqual([
     { to: "", when: "==" },
     { to: "", otherwise: true },

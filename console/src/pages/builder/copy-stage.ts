@@ -1,5 +1,16 @@
 // The builder's "Duplicate stage" command.
-import { type Stage, Steps, type Value, add, isMap, itemPaths, plain, read, unfold, valueAt } from "../../document";
+import {
+  type Stage,
+  ChangeComposer,
+  type Value,
+  addListItem,
+  isMap,
+  itemPaths,
+  parsePlainValue,
+  parseJourney,
+  unfoldCollection,
+  valueAt,
+} from "../../document";
 import { actionPaths, kindOf } from "../../document/actions";
 import { freeId, slug } from "../../document/ids";
 import { awaitedName, awaitedNames, withResultsRenamed } from "../../document/results";
@@ -11,7 +22,7 @@ function replaceIn(owner: Value | undefined, key: string, next: Value) {
 
 /** Adds a copy after a stage. The copy has its own result names and experiment, and nothing leads to it yet. */
 export function duplicateStage(text: string, stage: Stage): Gesture {
-  const reading = read(text);
+  const reading = parseJourney(text);
   if (!("journey" in reading)) return { changes: [] };
   const { stages } = reading.journey;
 
@@ -19,7 +30,7 @@ export function duplicateStage(text: string, stage: Stage): Gesture {
   const results = new Map<string, string>();
   for (const name of new Set(awaitedNames(reading.value, stage.path)))
     results.set(name, freeId(name.replace(/_\d+$/, ""), [...taken, ...results.values()]));
-  const copy = withResultsRenamed(valueAt(plain(text), stage.path) ?? null, results);
+  const copy = withResultsRenamed(valueAt(parsePlainValue(text), stage.path) ?? null, results);
   if (!isMap(copy)) return { changes: [] };
   for (const path of actionPaths(copy, [])) {
     const action = valueAt(copy, path);
@@ -53,9 +64,9 @@ export function duplicateStage(text: string, stage: Stage): Gesture {
 
   const { stage: _id, title: _title, ...rest } = copy;
   const index = Number(stage.path[1]) + 1;
-  const steps = new Steps(text)
-    .do((now) => add(now, ["stages"], index, { stage: id, title, ...rest }))
-    .do((now) => unfold(now, ["stages", index]));
+  const steps = new ChangeComposer(text)
+    .do((now) => addListItem(now, ["stages"], index, { stage: id, title, ...rest }))
+    .do((now) => unfoldCollection(now, ["stages", index]));
   return {
     changes: steps.changes(),
     chosen: { stage: id },

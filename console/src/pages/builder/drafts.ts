@@ -1,26 +1,26 @@
 // Loading and storing drafts. The server holds one draft per journey, shared by everybody. Work that has not reached the
 // server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
-import { plain, textOf, valueAt } from "../../document";
+import { parsePlainValue, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
 import { myName } from "../../format/me";
-import { type Draft, Journeys, call, change } from "../../api";
+import { type Draft, Journeys, call, callWrite } from "../../api";
 import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { blankJourney } from "./gestures";
 
 /** A journey and its tests. */
-export interface Work {
+export interface DraftContent {
   text: string;
   tests: string;
 }
 
-export interface OpenedDraft extends Work {
+export interface OpenedDraft extends DraftContent {
   /** The ID under which the draft is stored. A new journey has none until its first save. */
   name: string | undefined;
   /** The version it is based on; 0 for an unpublished journey. */
   base: number;
   /** The contents of that version. */
-  before: Work;
+  before: DraftContent;
   /** The revision of the draft on the server; 0 if there is none. */
   revision: bigint;
   /** When it was saved, in milliseconds since 1970; 0 if it has no changes. */
@@ -29,7 +29,7 @@ export interface OpenedDraft extends Work {
   local: boolean;
 }
 
-export const same = (a: Work, b: Work) => a.text === b.text && a.tests === b.tests;
+export const isSameContent = (a: DraftContent, b: DraftContent) => a.text === b.text && a.tests === b.tests;
 const storageKey = (workspace: string, name: string | undefined) => `draft ${workspace}/${name ?? ""}`;
 
 export function loadLocal(workspace: string, name: string | undefined): OpenedDraft | undefined {
@@ -39,7 +39,7 @@ export function loadLocal(workspace: string, name: string | undefined): OpenedDr
     const { text, tests = "", base, before, revision = "0", at } = draft as Record<keyof OpenedDraft, unknown>;
     if (typeof text !== "string" || typeof tests !== "string" || typeof base !== "number") return undefined;
     if (typeof at !== "number" || typeof revision !== "string" || !/^\d+$/.test(revision)) return undefined;
-    const old = (typeof before === "object" && before !== null ? before : {}) as Partial<Work>;
+    const old = (typeof before === "object" && before !== null ? before : {}) as Partial<DraftContent>;
     const version = { text: old.text ?? "", tests: old.tests ?? "" };
     return { name, text, tests, base, before: version, revision: BigInt(revision), at, local: true };
   } catch {
@@ -71,7 +71,7 @@ export async function openDraft(
   name: string | undefined,
   signal?: AbortSignal,
 ): Promise<OpenedDraft> {
-  const unchanged = (work: Work, base: number) => ({
+  const unchanged = (work: DraftContent, base: number) => ({
     ...work,
     name,
     base,
@@ -104,32 +104,39 @@ export async function openDraft(
 }
 
 /** Where a draft is stored on the server. */
-export interface Slot {
+export interface DraftSlot {
   name: string | undefined;
   revision: bigint;
 }
 
 /** The draft's new slot, or the other person's draft (undefined if they deleted it). */
-export type Stored = { slot: Slot } | { conflict: Draft | undefined };
+export type StoreResult = { slot: DraftSlot } | { conflict: Draft | undefined };
 
-export async function deleteDraft(workspace: string, { name, revision }: Slot): Promise<Stored> {
+export async function deleteDraft(workspace: string, { name, revision }: DraftSlot): Promise<StoreResult> {
   if (name !== undefined && revision > 0n) {
     const request = { workspace, journey: name, expectedRevision: revision, actor: myName() };
-    const { deleted, draft } = await change(Journeys.method.deleteDraft, request);
+    const { deleted, draft } = await callWrite(Journeys.method.deleteDraft, request);
     if (draft && !deleted) return { conflict: draft };
   }
   return { slot: { name, revision: 0n } };
 }
 
 /** Saves a draft. An unpublished journey is stored under the ID in its text, and moves when that ID changes. */
-export async function storeDraft(workspace: string, slot: Slot, work: Work, baseVersion: number): Promise<Stored> {
-  const put = async (name: string, expectedRevision: bigint): Promise<Stored> => {
+export async function storeDraft(
+  workspace: string,
+  slot: DraftSlot,
+  work: DraftContent,
+  baseVersion: number,
+): Promise<StoreResult> {
+  const put = async (name: string, expectedRevision: bigint): Promise<StoreResult> => {
     const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: myName() };
-    const { saved, draft } = await change(Journeys.method.putDraft, request);
+    const { saved, draft } = await callWrite(Journeys.method.putDraft, request);
     // If the server's draft already has this content, an earlier attempt succeeded and its response was lost.
-    return draft && (saved || same(draft, work)) ? { slot: { name, revision: draft.revision } } : { conflict: draft };
+    return draft && (saved || isSameContent(draft, work))
+      ? { slot: { name, revision: draft.revision } }
+      : { conflict: draft };
   };
-  const id = textOf(valueAt(plain(work.text), ["journey"]));
+  const id = textOf(valueAt(parsePlainValue(work.text), ["journey"]));
   if (slot.name === undefined) {
     return createUnderFreeId(workspace, isId(id) ? id : "new_journey", async (name) => {
       const stored = await put(name, 0n);

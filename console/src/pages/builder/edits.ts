@@ -2,27 +2,27 @@
 import {
   type Change,
   type Path,
-  Steps,
+  ChangeComposer,
   type Value,
-  add,
+  addListItem,
   isMap,
   itemPaths,
-  move,
-  plain,
-  remove,
-  set,
-  unset,
+  moveListItem,
+  parsePlainValue,
+  removeAtPath,
+  setAtPath,
+  removeKey,
   valueAt,
-  wrapping,
+  editAndWrap,
 } from "../../document";
 import { isActionKind } from "../../document/actions";
-import type { Chosen } from "../../components/drawing";
+import type { DiagramSelection } from "../../components/drawing";
 
 /** One user action, as changes to the text. It is one step in the undo history. */
 export interface Gesture {
   changes: Change[];
   /** What to select afterwards. */
-  chosen?: Chosen;
+  chosen?: DiagramSelection;
   /** What to open and focus in the side panel afterwards. */
   reveal?: Path;
   /** Shown as a toast and announced to screen readers. */
@@ -36,28 +36,29 @@ export interface Gesture {
 export type Edit = (text: string) => Gesture;
 
 /** Removes a key, and then any map that this leaves empty. */
-function prune(text: string, path: Path): Change[] {
-  const steps = new Steps(text).do((now) => unset(now, path));
+function removeAndPrune(text: string, path: Path): Change[] {
+  const steps = new ChangeComposer(text).do((now) => removeKey(now, path));
   const parent = path.slice(0, -1);
-  const left = valueAt(plain(steps.text), parent);
+  const left = valueAt(parsePlainValue(steps.text), parent);
   const isAction = typeof parent.at(-2) === "number" && isActionKind(String(parent.at(-1)));
   if (parent.length > 0 && !isAction && isMap(left) && Object.keys(left).length === 0)
-    steps.do((now) => prune(now, parent));
+    steps.do((now) => removeAndPrune(now, parent));
   return steps.changes();
 }
 
 /** Sets a value, or removes its key if the value is undefined. */
-export const put =
+export const setOrRemove =
   (path: Path, value: Value | undefined): Edit =>
   (text) => ({
-    changes: value === undefined ? prune(text, path) : wrapping(text, path, (now) => set(now, path, value)),
+    changes:
+      value === undefined ? removeAndPrune(text, path) : editAndWrap(text, path, (now) => setAtPath(now, path, value)),
   });
 
 /** Several edits as one undo step. The last one decides what is selected. */
-export const together =
+export const combineEdits =
   (...edits: Edit[]): Edit =>
   (text) => {
-    const steps = new Steps(text);
+    const steps = new ChangeComposer(text);
     let result: Gesture = { changes: [] };
     for (const edit of edits) {
       const gesture = edit(steps.text);
@@ -71,19 +72,21 @@ export const together =
 export const append =
   (list: Path, item: Value): Edit =>
   (text) => {
-    const index = itemPaths(plain(text), list).length;
-    return { changes: wrapping(text, list, (now) => add(now, list, index, item)), reveal: [...list, index] };
+    const index = itemPaths(parsePlainValue(text), list).length;
+    return { changes: editAndWrap(text, list, (now) => addListItem(now, list, index, item)), reveal: [...list, index] };
   };
 
 export const moveItem =
   (path: Path, by: -1 | 1): Edit =>
-  (text) => ({ changes: move(text, path, Number(path.at(-1)) + by) });
+  (text) => ({ changes: moveListItem(text, path, Number(path.at(-1)) + by) });
 
 /** Removes a list item, and the list's key too if it was the only item. */
 export const removeItem =
   (path: Path): Edit =>
   (text) => {
-    if (typeof path.at(-1) !== "number") return { changes: prune(text, path) };
+    if (typeof path.at(-1) !== "number") return { changes: removeAndPrune(text, path) };
     const list = path.slice(0, -1);
-    return { changes: itemPaths(plain(text), list).length > 1 ? remove(text, path) : unset(text, list) };
+    return {
+      changes: itemPaths(parsePlainValue(text), list).length > 1 ? removeAtPath(text, path) : removeKey(text, list),
+    };
   };

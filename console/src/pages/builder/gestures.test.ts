@@ -1,87 +1,97 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { type Reading, type Way, apply, plain, read } from "../../document";
-import { check } from "./checks";
+import { type ParseResult, type Transition, applyChanges, parsePlainValue, parseJourney } from "../../document";
+import { checkJourney } from "./checks";
 import {
   blankJourney,
-  connect,
+  connectStages,
   nameJourney,
   nameStage,
   newStage,
-  newWay,
+  newTransition,
   removeStage,
-  removeWay,
+  removeTransition,
   renameStage,
-  reorder,
+  reorderTransition,
   triggerKinds,
   type TriggerKind,
   withTrigger,
 } from "./gestures";
 
-const colour = readFileSync(new URL("../../../../examples/colour/journey.yaml", import.meta.url), "utf8");
-const journeyOf = (reading: Reading) => {
+const colourExample = readFileSync(new URL("../../../../examples/colour/journey.yaml", import.meta.url), "utf8");
+const journeyOf = (reading: ParseResult) => {
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   return reading.journey;
 };
 const stage = (text: string, name: string) => {
-  const found = journeyOf(read(text)).stages.find((s) => s.name === name);
+  const found = journeyOf(parseJourney(text)).stages.find((s) => s.name === name);
   if (!found) throw new Error(`no stage ${name}`);
   return found;
 };
-const ways = (text: string, name: string) => stage(text, name).ways.map((w) => `${w.number} ${w.text} > ${w.to}`);
+const transitionSummaries = (text: string, name: string) =>
+  stage(text, name).ways.map((w) => `${w.number} ${w.text} > ${w.to}`);
 
 /** Applies the changes, and returns the new text with the removed and added lines. */
-function changed(text: string, { changes }: { changes: Parameters<typeof apply>[1] }) {
-  const after = apply(text, changes);
+function applyAndDiff(text: string, { changes }: { changes: Parameters<typeof applyChanges>[1] }) {
+  const after = applyChanges(text, changes);
   const [a, b] = [text.split("\n"), after.split("\n")];
   return { after, gone: a.filter((l) => !b.includes(l)), come: b.filter((l) => !a.includes(l)) };
 }
 
-test("a new stage is after the chosen one, or before the ends", () => {
-  expect(newStage(colour, "nudged").chosen).toEqual({ stage: "new_stage" });
-  const { after, gone, come } = changed(colour, newStage(colour, "nudged"));
+test("a new stage is inserted after the selected one, or before the end stages", () => {
+  expect(newStage(colourExample, "nudged").chosen).toEqual({ stage: "new_stage" });
+  const { after, gone, come } = applyAndDiff(colourExample, newStage(colourExample, "nudged"));
   expect([gone, come]).toEqual([[], ["  - stage: new_stage"]]);
   expect(
-    journeyOf(read(after))
+    journeyOf(parseJourney(after))
       .stages.map((s) => s.name)
       .slice(0, 4),
   ).toEqual(["applied", "nudged", "new_stage", "documents_submitted"]);
-  expect(journeyOf(read(apply(colour, newStage(colour).changes))).stages[4]?.name).toBe("new_stage");
+  expect(journeyOf(parseJourney(applyChanges(colourExample, newStage(colourExample).changes))).stages[4]?.name).toBe(
+    "new_stage",
+  );
 });
 
-test("an arrow that is drawn is a way; one that is led elsewhere changes its line only", () => {
-  expect(changed(colour, connect(colour, { stage: "live" }, "abandoned")).come).toEqual([
+test("drawing an arrow adds a transition, and redirecting one changes only its line", () => {
+  expect(applyAndDiff(colourExample, connectStages(colourExample, { stage: "live" }, "abandoned")).come).toEqual([
     "      - to: abandoned",
     "        on: []",
   ]);
-  expect(changed(colour, connect(colour, { stage: "nudged", way: 2 }, "expired"))).toMatchObject({
+  expect(
+    applyAndDiff(colourExample, connectStages(colourExample, { stage: "nudged", way: 2 }, "expired")),
+  ).toMatchObject({
     gone: ["      - { to: abandoned, after: 11d }"],
     come: ["      - { to: expired, after: 11d }"],
   });
-  expect(changed(colour, connect(colour, { stage: "applied", way: 3 }, "expired")).come).toEqual([
-    "      - { after: 14d, move: expired }",
-  ]);
-  const made = connect(colour, { stage: "live" }, undefined);
+  expect(
+    applyAndDiff(colourExample, connectStages(colourExample, { stage: "applied", way: 3 }, "expired")).come,
+  ).toEqual(["      - { after: 14d, move: expired }"]);
+  const made = connectStages(colourExample, { stage: "live" }, undefined);
   expect(made.chosen).toEqual({ stage: "live", way: 2 });
-  expect(stage(apply(colour, made.changes), "live").ways[1]).toMatchObject({ trigger: "signal", to: "new_stage" });
+  expect(stage(applyChanges(colourExample, made.changes), "live").ways[1]).toMatchObject({
+    trigger: "signal",
+    to: "new_stage",
+  });
 });
 
-test("precedence, within transitions and within deadlines", () => {
-  const applied = stage(colour, "applied");
-  const [first, second, third] = applied.ways as [Way, Way, Way];
-  const after = apply(colour, reorder(colour, applied, second, -1).changes);
-  expect(ways(after, "applied")[0]).toBe('1 no email.opened within 3d, if signal.data.journey == "loan" > nudged');
-  expect(reorder(colour, applied, first, -1).changes).toEqual([]);
-  expect(reorder(colour, applied, third, -1).changes).toEqual([]);
+test("transitions and deadlines are reordered only within their own list", () => {
+  const applied = stage(colourExample, "applied");
+  const [first, second, third] = applied.ways as [Transition, Transition, Transition];
+  const after = applyChanges(colourExample, reorderTransition(colourExample, applied, second, -1).changes);
+  expect(transitionSummaries(after, "applied")[0]).toBe(
+    '1 no email.opened within 3d, if signal.data.journey == "loan" > nudged',
+  );
+  expect(reorderTransition(colourExample, applied, first, -1).changes).toEqual([]);
+  expect(reorderTransition(colourExample, applied, third, -1).changes).toEqual([]);
 });
 
-test("what is deleted takes what has no sense without it", () => {
-  const gone = removeStage(colour, "abandoned");
-  const { after } = changed(colour, gone);
+test("deleting a stage or transition also removes the parts that depend on it", () => {
+  const gone = removeStage(colourExample, "abandoned");
+  const { after } = applyAndDiff(colourExample, gone);
   expect(after).not.toContain("abandoned");
   expect(gone.notice).toBe("Deleted Abandoned and 3 transitions to it. Press Ctrl Z to undo.");
-  const live = stage(colour, "live");
-  const alone = changed(colour, removeWay(colour, live, live.ways[0] as Way));
+  const live = stage(colourExample, "live");
+  const alone = applyAndDiff(colourExample, removeTransition(colourExample, live, live.ways[0] as Transition));
   expect(alone.gone).toEqual([
     "      - to: disbursed",
     '        when: Books.Invoice.Status == "Paid" && Desk.Department.Status == "Active"',
@@ -89,10 +99,10 @@ test("what is deleted takes what has no sense without it", () => {
   expect(stage(alone.after, "live").ways).toEqual([]);
 });
 
-test("names", () => {
-  expect(renameStage(colour, "live", "nudged").changes).toEqual([]);
-  expect(renameStage(colour, "live", "Not a name").changes).toEqual([]);
-  expect(changed(colour, renameStage(colour, "live", "active")).come).toEqual([
+test("a stage is renamed only if the new ID is valid and unused", () => {
+  expect(renameStage(colourExample, "live", "nudged").changes).toEqual([]);
+  expect(renameStage(colourExample, "live", "Not a name").changes).toEqual([]);
+  expect(applyAndDiff(colourExample, renameStage(colourExample, "live", "active")).come).toEqual([
     "      - { to: active, all: [desk.check.passed, books.account.opened], within: 30d }",
     "  - stage: active",
   ]);
@@ -100,19 +110,19 @@ test("names", () => {
 
 test("a stage's ID follows its name until the stage is published", () => {
   const named = (text: string, id: string, title: string, published: string[]) =>
-    apply(text, nameStage(text, stage(text, id), title, published).changes);
-  const fresh = named(colour, "live", "Loan active", []);
+    applyChanges(text, nameStage(text, stage(text, id), title, published).changes);
+  const fresh = named(colourExample, "live", "Loan active", []);
   expect(stage(fresh, "documents_submitted").ways[0]?.to).toBe("loan_active");
   expect(stage(named(fresh, "loan_active", "Nudged", []), "nudged_2").title).toBe("Nudged");
-  expect(stage(named(colour, "live", "Loan active", ["live"]), "live").title).toBe("Loan active");
-  const chosenByHand = apply(fresh, renameStage(fresh, "loan_active", "s4").changes);
+  expect(stage(named(colourExample, "live", "Loan active", ["live"]), "live").title).toBe("Loan active");
+  const chosenByHand = applyChanges(fresh, renameStage(fresh, "loan_active", "s4").changes);
   expect(stage(named(chosenByHand, "s4", "Running", []), "s4").title).toBe("Running");
 });
 
 test("a new journey gets an ID that no other journey has", () => {
   const blank = blankJourney(["new_journey"]);
   const id = (taken: string[] | undefined) =>
-    journeyOf(read(apply(blank, nameJourney(blank, "Webinar 2027", taken).changes))).name;
+    journeyOf(parseJourney(applyChanges(blank, nameJourney(blank, "Webinar 2027", taken).changes))).name;
   expect([id([]), id(["webinar_2027"]), id(undefined)]).toEqual(["webinar_2027", "webinar_2027_2", "new_journey_2"]);
 });
 
@@ -136,7 +146,7 @@ test("changing a trigger keeps the values that still apply", () => {
 test("a new transition of any kind is reported until it is filled in", () => {
   const text = "journey: a\nentry: [{ on: x }]\nstages:\n  - stage: b\n  - { stage: c, end: lost }\n";
   const findings = (Object.keys(triggerKinds) as TriggerKind[]).map((kind) =>
-    check(plain(apply(text, newWay(text, "b", "c", kind).changes)) ?? null)
+    checkJourney(parsePlainValue(applyChanges(text, newTransition(text, "b", "c", kind).changes)) ?? null)
       .map(({ path }) => path.at(-1))
       .join(),
   );
@@ -155,5 +165,5 @@ test("a new transition of any kind is reported until it is filled in", () => {
     "joins",
     "leaves",
   ]);
-  expect(check(plain(colour) ?? null).filter(({ warning }) => !warning)).toEqual([]);
+  expect(checkJourney(parsePlainValue(colourExample) ?? null).filter(({ warning }) => !warning)).toEqual([]);
 });

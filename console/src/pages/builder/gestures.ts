@@ -2,37 +2,37 @@
 import {
   type Journey,
   type Path,
-  Steps,
+  ChangeComposer,
   type Stage,
   type Value,
   type ValueMap,
-  type Way,
-  add,
+  type Transition,
+  addListItem,
   isMap,
   itemPaths,
-  move,
-  plain,
-  read,
-  remove,
-  rename,
+  moveListItem,
+  parsePlainValue,
+  parseJourney,
+  removeAtPath,
+  renameStageInText,
   signalsOf,
   textOf,
-  unfold,
+  unfoldCollection,
   valueAt,
-  wrapping,
+  editAndWrap,
 } from "../../document";
 import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { freeId, isDerived, isId, slug } from "../../document/ids";
-import type { Chosen } from "../../components/drawing";
-import { many } from "../../format/numbers";
-import { type Edit, type Gesture, append, moveItem, put, removeItem, together } from "./edits";
+import type { DiagramSelection } from "../../components/drawing";
+import { pluralise } from "../../format/numbers";
+import { type Edit, type Gesture, append, moveItem, setOrRemove, removeItem, combineEdits } from "./edits";
 
-const nothing: Gesture = { changes: [] };
-const UNDO = "Press Ctrl Z to undo.";
+const emptyGesture: Gesture = { changes: [] };
+const UNDO_HINT = "Press Ctrl Z to undo.";
 
 function journeyOf(text: string): Journey | undefined {
-  const reading = read(text);
+  const reading = parseJourney(text);
   return "journey" in reading ? reading.journey : undefined;
 }
 
@@ -48,15 +48,15 @@ export const blankJourney = (taken: readonly string[], zone?: string) =>
 
 /** Adds a stage after the given one, or else before the first end stage. With an outcome, adds an end stage last. */
 export function newStage(text: string, after?: string, outcome?: string): Gesture {
-  if (!journeyOf(text)) return nothing;
+  if (!journeyOf(text)) return emptyGesture;
   const stages = stagesOf(text);
   const name = freeId(outcome ?? "new_stage", idsOf(text));
   const previous = stages.findIndex((s) => s.name === after && s.end === undefined);
   const next = previous >= 0 ? stages[previous + 1] : stages.find((s) => s.end !== undefined);
   const index = Number((outcome === undefined ? next?.path[1] : undefined) ?? Number(stages.at(-1)?.path[1] ?? -1) + 1);
-  const steps = new Steps(text)
-    .do((now) => add(now, ["stages"], index, { stage: name, ...(outcome !== undefined && { end: outcome }) }))
-    .do((now) => unfold(now, ["stages", index]));
+  const steps = new ChangeComposer(text)
+    .do((now) => addListItem(now, ["stages"], index, { stage: name, ...(outcome !== undefined && { end: outcome }) }))
+    .do((now) => unfoldCollection(now, ["stages", index]));
   return { changes: steps.changes(), chosen: { stage: name } };
 }
 
@@ -64,16 +64,23 @@ export function newStage(text: string, after?: string, outcome?: string): Gestur
  * Adds a transition. Its trigger is a signal that is still to be named, so it never becomes manual by accident. If `to` is null,
  * the customer stays in the stage.
  */
-export function newWay(text: string, from: string, to: string | null = "", trigger: TriggerKind = "on"): Gesture {
+export function newTransition(
+  text: string,
+  from: string,
+  to: string | null = "",
+  trigger: TriggerKind = "on",
+): Gesture {
   const stage = stageOf(text, from);
-  if (!stage || stage.end !== undefined) return nothing;
+  if (!stage || stage.end !== undefined) return emptyGesture;
   if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
   const list = [...stage.path, "transitions"];
   // Insert before any `otherwise` transition, which must stay last.
-  const index = Number(stage.ways.find((way) => way.otherwise)?.path.at(-1) ?? itemPaths(plain(text), list).length);
+  const index = Number(
+    stage.ways.find((way) => way.otherwise)?.path.at(-1) ?? itemPaths(parsePlainValue(text), list).length,
+  );
   const transition = withTrigger(to === null ? {} : { to }, trigger);
   return {
-    changes: wrapping(text, list, (now) => add(now, list, index, transition)),
+    changes: editAndWrap(text, list, (now) => addListItem(now, list, index, transition)),
     reveal: [...list, index],
     chosen: { stage: from, way: index + 1 },
   };
@@ -85,11 +92,12 @@ export function newWay(text: string, from: string, to: string | null = "", trigg
  */
 export function newBranch(text: string, stage: Stage): Gesture {
   const waits =
-    stage.ways.length > 0 || ["repeat", "remind", "deadline"].some((key) => valueAt(plain(text), [...stage.path, key]));
+    stage.ways.length > 0 ||
+    ["repeat", "remind", "deadline"].some((key) => valueAt(parsePlainValue(text), [...stage.path, key]));
   const awaits = stage.actions.some(({ awaited }) => awaited !== undefined);
-  return together(
-    (now) => (waits || awaits ? nothing : newWay(now, stage.name, "", "otherwise")),
-    (now) => newWay(now, stage.name, "", "when"),
+  return combineEdits(
+    (now) => (waits || awaits ? emptyGesture : newTransition(now, stage.name, "", "otherwise")),
+    (now) => newTransition(now, stage.name, "", "when"),
   )(text);
 }
 
@@ -104,24 +112,24 @@ function newGroup(text: string, stage: Stage, to: string): Gesture {
 }
 
 /** Adds a transition, or points an existing one at another stage. Without a target it leads to a new stage. */
-export function connect(text: string, from: Chosen, to: string | undefined, outcome?: string): Gesture {
-  const created = to === undefined ? newStage(text, from.stage, outcome) : nothing;
+export function connectStages(text: string, from: DiagramSelection, to: string | undefined, outcome?: string): Gesture {
+  const created = to === undefined ? newStage(text, from.stage, outcome) : emptyGesture;
   const target = to ?? created.chosen?.stage;
-  if (target === undefined) return nothing;
-  return together(
+  if (target === undefined) return emptyGesture;
+  return combineEdits(
     () => created,
     (now) => {
       const way = stageOf(now, from.stage)?.ways.find((w) => w.number === from.way);
-      if (!way) return newWay(now, from.stage, target);
-      return { ...put([...way.path, way.deadline ? "move" : "to"], target)(now), chosen: from };
+      if (!way) return newTransition(now, from.stage, target);
+      return { ...setOrRemove([...way.path, way.deadline ? "move" : "to"], target)(now), chosen: from };
     },
   )(text);
 }
 
 /** Swaps a transition with its neighbour. */
-export function reorder(text: string, stage: Stage, way: Way, by: -1 | 1): Gesture {
+export function reorderTransition(text: string, stage: Stage, way: Transition, by: -1 | 1): Gesture {
   const neighbour = stage.ways.find((w) => w.number === way.number + by && w.deadline === way.deadline);
-  if (typeof way.path.at(-1) !== "number" || !neighbour) return nothing;
+  if (typeof way.path.at(-1) !== "number" || !neighbour) return emptyGesture;
   return { ...moveItem(way.path, by)(text), chosen: { stage: stage.name, way: neighbour.number } };
 }
 
@@ -129,69 +137,73 @@ export function reorder(text: string, stage: Stage, way: Way, by: -1 | 1): Gestu
 const withoutMove =
   (path: Path): Edit =>
   (text) =>
-    (valueAt(plain(text), [...path, "escalate"]) === undefined ? removeItem(path) : put([...path, "move"], undefined))(
-      text,
-    );
+    (valueAt(parsePlainValue(text), [...path, "escalate"]) === undefined
+      ? removeItem(path)
+      : setOrRemove([...path, "move"], undefined))(text);
 
-const withoutWay = (way: Way): Edit => (way.deadline ? withoutMove(way.path) : removeItem(way.path));
+const withoutTransition = (way: Transition): Edit => (way.deadline ? withoutMove(way.path) : removeItem(way.path));
 
-export const removeWay = (text: string, stage: Stage, way: Way): Gesture => ({
-  ...withoutWay(way)(text),
+export const removeTransition = (text: string, stage: Stage, way: Transition): Gesture => ({
+  ...withoutTransition(way)(text),
   chosen: { stage: stage.name },
-  notice: `Deleted ${way.trigger === "split" ? "group" : "transition"} ${way.number} of ${stage.title}. ${UNDO}`,
+  notice: `Deleted ${way.trigger === "split" ? "group" : "transition"} ${way.number} of ${stage.title}. ${UNDO_HINT}`,
 });
 
 /** Removes a stage, the transitions that lead to it, and the goal if it names the stage. */
 export function removeStage(text: string, name: string): Gesture {
   const stage = stageOf(text, name);
-  if (!stage) return nothing;
+  if (!stage) return emptyGesture;
   const ways = stagesOf(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
-  const { changes } = together(
+  const { changes } = combineEdits(
     // Work backwards, so that the paths of the remaining transitions stay valid.
-    ...ways.toReversed().map((way) => (way.trigger === "split" ? put([...way.path, "to"], "") : withoutWay(way))),
-    (now) => (journeyOf(now)?.goal?.stage === name ? put(["goal"], undefined)(now) : nothing),
-    (now) => ({ changes: remove(now, stage.path) }),
+    ...ways
+      .toReversed()
+      .map((way) => (way.trigger === "split" ? setOrRemove([...way.path, "to"], "") : withoutTransition(way))),
+    (now) => (journeyOf(now)?.goal?.stage === name ? setOrRemove(["goal"], undefined)(now) : emptyGesture),
+    (now) => ({ changes: removeAtPath(now, stage.path) }),
   )(text);
   const removed = ways.filter(({ trigger }) => trigger !== "split").length;
-  const also = removed === 0 ? "" : ` and ${many(removed, "transition")} to it`;
-  return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO}` };
+  const also = removed === 0 ? "" : ` and ${pluralise(removed, "transition")} to it`;
+  return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO_HINT}` };
 }
 
-export const makeFirst = (text: string, stage: Stage): Gesture => ({ changes: move(text, stage.path, 0) });
+export const makeFirst = (text: string, stage: Stage): Gesture => ({ changes: moveListItem(text, stage.path, 0) });
 
 /** The keys that an end stage cannot have. */
 export const waitingKeys = ["transitions", "repeat", "remind", "deadline", "leave", "stalled_after"] as const;
 
 export function makeEnd(text: string, stage: Stage): Gesture {
-  const dropped = [...waitingKeys, "split"].filter((key) => valueAt(plain(text), [...stage.path, key]) !== undefined);
+  const dropped = [...waitingKeys, "split"].filter(
+    (key) => valueAt(parsePlainValue(text), [...stage.path, key]) !== undefined,
+  );
   const end = [...stage.path, "end"];
   return {
-    ...together(put(end, ""), ...dropped.map((key) => put([...stage.path, key], undefined)))(text),
+    ...combineEdits(setOrRemove(end, ""), ...dropped.map((key) => setOrRemove([...stage.path, key], undefined)))(text),
     ...(dropped.length > 0 && {
-      notice: `Removed the transitions, timers and exit actions of ${stage.title}. ${UNDO}`,
+      notice: `Removed the transitions, timers and exit actions of ${stage.title}. ${UNDO_HINT}`,
     }),
   };
 }
 
 /** Turns a stage into a split with two equal groups. */
 export function makeSplit(text: string, stage: Stage): Gesture {
-  const has = (key: string) => valueAt(plain(text), [...stage.path, key]) !== undefined;
+  const has = (key: string) => valueAt(parsePlainValue(text), [...stage.path, key]) !== undefined;
   const dropped = waitingKeys.filter((key) => key !== "leave" && has(key));
   const name = freeId(
     "experiment",
     stagesOf(text).flatMap(({ split }) => split ?? []),
   );
   const groups = ["control", "variant"].map((group) => ({ group, share: 50, to: "" }));
-  const removals = [...dropped, "end"].filter(has).map((key) => put([...stage.path, key], undefined));
+  const removals = [...dropped, "end"].filter(has).map((key) => setOrRemove([...stage.path, key], undefined));
   return {
-    ...together(put([...stage.path, "split"], { name, groups }), ...removals)(text),
-    ...(dropped.length > 0 && { notice: `Removed the transitions and timers of ${stage.title}. ${UNDO}` }),
+    ...combineEdits(setOrRemove([...stage.path, "split"], { name, groups }), ...removals)(text),
+    ...(dropped.length > 0 && { notice: `Removed the transitions and timers of ${stage.title}. ${UNDO_HINT}` }),
   };
 }
 
 export function renameStage(text: string, from: string, to: string): Gesture {
-  if (!isId(to) || idsOf(text).includes(to)) return nothing;
-  return { changes: rename(text, from, to), chosen: { stage: to }, renamed: { from, to } };
+  if (!isId(to) || idsOf(text).includes(to)) return emptyGesture;
+  return { changes: renameStageInText(text, from, to), chosen: { stage: to }, renamed: { from, to } };
 }
 
 /** The ID that goes with a new name, or undefined if the current ID was chosen by hand. */
@@ -204,19 +216,22 @@ function followingId(owner: Value | undefined, key: "journey" | "stage", title: 
 
 /** Names a stage. Its ID follows the name until the stage has been published. */
 export function nameStage(text: string, stage: Stage, title: string, published: readonly string[]): Gesture {
-  const own = valueAt(plain(text), stage.path);
+  const own = valueAt(parsePlainValue(text), stage.path);
   const from = textOf(valueAt(own, ["stage"]));
   const others = [...idsOf(text), ...published].filter((id) => id !== from);
   const to = published.includes(from) ? undefined : followingId(own, "stage", title, others);
-  return together(put([...stage.path, "title"], title || undefined), (now) =>
-    to === undefined ? nothing : renameStage(now, from, to),
+  return combineEdits(setOrRemove([...stage.path, "title"], title || undefined), (now) =>
+    to === undefined ? emptyGesture : renameStage(now, from, to),
   )(text);
 }
 
 /** Names the journey. `taken` lists the IDs of other journeys; it is undefined once the ID is fixed by publication. */
 export function nameJourney(text: string, title: string, taken: readonly string[] | undefined): Gesture {
-  const id = taken && followingId(plain(text), "journey", title, taken);
-  return together(put(["title"], title || undefined), ...(id === undefined ? [] : [put(["journey"], id)]))(text);
+  const id = taken && followingId(parsePlainValue(text), "journey", title, taken);
+  return combineEdits(
+    setOrRemove(["title"], title || undefined),
+    ...(id === undefined ? [] : [setOrRemove(["journey"], id)]),
+  )(text);
 }
 
 export const newAction = (kind: ActionKind, keys: ValueMap = {}): Value => ({

@@ -2,7 +2,7 @@
 import { Link } from "../../routing";
 import { type Journey, type Stage, titleOf } from "../../document";
 import { Button, IconButton, Tag } from "../../components";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
@@ -10,7 +10,7 @@ import { InlineCode } from "../../components/inline-code";
 import { addEmail } from "./palette";
 import type { Problem, Problems } from "./use-problems";
 
-export function Published({ response, close }: { response: PublishResponse; close: () => void }) {
+export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {
   const { journey, version, live, lagging, unchanged, rollout } = response;
   return (
     <div className={style.published} role="status">
@@ -19,7 +19,7 @@ export function Published({ response, close }: { response: PublishResponse; clos
           ? `Version ${version} was already live`
           : live
             ? `Version ${version} is live${rollout ? ` for ${rollout.share}% of new entries` : ""}`
-            : `Version ${version} is published; waiting for ${many(lagging.length, "shard")}`}
+            : `Version ${version} is published; waiting for ${pluralise(lagging.length, "shard")}`}
       </Tag>
       {lagging.slice(0, 3).map(({ shard, why }) => (
         <span key={shard}>

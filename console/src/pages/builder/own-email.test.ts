@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { type Value, apply, plain, valueAt } from "../../document";
-import { duplicate } from "../../document/duplicate";
-import { journeyFrom } from "../../document/model";
+import { type Value, applyChanges, parsePlainValue, valueAt } from "../../document";
+import { duplicateJourney } from "../../document/duplicate";
+import { journeyFromJson } from "../../document/model";
 import { duplicateStage } from "./copy-stage";
-import { type Edit, put } from "./edits";
+import { type Edit, setOrRemove } from "./edits";
 import { renameStage, stageOf } from "./gestures";
 import { keepingOwnEmails, withOwnEmail } from "./own-email";
 
-const start = `journey: signup
+const initialJourney = `journey: signup
 stages:
   - stage: ask
     enter: [{ email: { to: x, template: confirm } }]
@@ -17,55 +17,70 @@ stages:
     transitions:
       - to: ask
 `;
-const own = 'signal.data.journey == "signup" && signal.data.place.startsWith("stage/ask/")';
-const edited = (text: string, edit: Edit) => apply(text, keepingOwnEmails(edit)(text).changes);
-const at = (text: string, key = "where", stage = 0) => valueAt(plain(text), ["stages", stage, "transitions", 0, key]);
+const ownEmailFilter = 'signal.data.journey == "signup" && signal.data.place.startsWith("stage/ask/")';
+const applyEdit = (text: string, edit: Edit) => applyChanges(text, keepingOwnEmails(edit)(text).changes);
+const transitionValue = (text: string, key = "where", stage = 0) =>
+  valueAt(parsePlainValue(text), ["stages", stage, "transitions", 0, key]);
 
 function enter(text: string, key: string, value: Value | undefined, index = 0) {
-  const journey = journeyFrom(JSON.stringify(plain(text)));
+  const journey = journeyFromJson(JSON.stringify(parsePlainValue(text)));
   const stage = journey?.stages[index];
   if (!journey || !stage) throw new Error("no such stage");
   const path = ["stages", index, "transitions", 0];
-  return edited(text, withOwnEmail(put([...path, key], value), journey, stage, path));
+  return applyEdit(text, withOwnEmail(setOrRemove([...path, key], value), journey, stage, path));
 }
-const waiting = enter(start, "on", "email.clicked");
+const waitingForClick = enter(initialJourney, "on", "email.clicked");
 
-test("a new wait for a click is about the stage’s email, or else the journey’s", () => {
-  expect(at(waiting)).toBe(own);
-  expect(at(enter(start, "absent", "email.opened"))).toBe(own);
-  expect(at(enter(start, "on", "email.opened", 1), "where", 1)).toBe('signal.data.journey == "signup"');
-  expect(at(enter(start, "all", ["a.b", "email.opened"]), "all")).toEqual(["a.b", { on: "email.opened", where: own }]);
+test("a new click trigger is filtered to the stage’s email, or else the journey’s", () => {
+  expect(transitionValue(waitingForClick)).toBe(ownEmailFilter);
+  expect(transitionValue(enter(initialJourney, "absent", "email.opened"))).toBe(ownEmailFilter);
+  expect(transitionValue(enter(initialJourney, "on", "email.opened", 1), "where", 1)).toBe(
+    'signal.data.journey == "signup"',
+  );
+  expect(transitionValue(enter(initialJourney, "all", ["a.b", "email.opened"]), "all")).toEqual([
+    "a.b",
+    { on: "email.opened", where: ownEmailFilter },
+  ]);
 });
 
-test("the filter never shuts out another signal, and stays away once it is removed", () => {
-  expect(at(enter(waiting, "on", ["email.clicked", "shop.paid"]))).toBeUndefined();
-  expect(at(enter(enter(waiting, "where", undefined), "to", "ask"))).toBeUndefined();
+test("the email filter never excludes other signals, and is not added back once removed", () => {
+  expect(transitionValue(enter(waitingForClick, "on", ["email.clicked", "shop.paid"]))).toBeUndefined();
+  expect(transitionValue(enter(enter(waitingForClick, "where", undefined), "to", "ask"))).toBeUndefined();
 });
 
 test("the filter follows new IDs and copies", () => {
-  expect(at(edited(waiting, put(["journey"], "join")))).toBe(own.replace("signup", "join"));
-  expect(at(edited(waiting, (text) => renameStage(text, "ask", "invite")))).toBe(own.replace("ask", "invite"));
-  expect(at(duplicate(waiting, "join", "Join"))).toBe(own.replace("signup", "join"));
-  const stage = stageOf(waiting, "ask");
+  expect(transitionValue(applyEdit(waitingForClick, setOrRemove(["journey"], "join")))).toBe(
+    ownEmailFilter.replace("signup", "join"),
+  );
+  expect(transitionValue(applyEdit(waitingForClick, (text) => renameStage(text, "ask", "invite")))).toBe(
+    ownEmailFilter.replace("ask", "invite"),
+  );
+  expect(transitionValue(duplicateJourney(waitingForClick, "join", "Join"))).toBe(
+    ownEmailFilter.replace("signup", "join"),
+  );
+  const stage = stageOf(waitingForClick, "ask");
   if (!stage) throw new Error("no such stage");
-  const copied = edited(waiting, (text) => duplicateStage(text, stage));
-  const id = String(valueAt(plain(copied), ["stages", 1, "stage"]));
-  expect([at(copied), at(copied, "where", 1)]).toEqual([own, own.replace("ask", id)]);
+  const copied = applyEdit(waitingForClick, (text) => duplicateStage(text, stage));
+  const id = String(valueAt(parsePlainValue(copied), ["stages", 1, "stage"]));
+  expect([transitionValue(copied), transitionValue(copied, "where", 1)]).toEqual([
+    ownEmailFilter,
+    ownEmailFilter.replace("ask", id),
+  ]);
 });
 
-const renamed = (text: string, from: string, to: string) =>
-  apply(text, keepingOwnEmails((now) => renameStage(now, from, to), ["ask"])(text).changes);
+const withRenamedStage = (text: string, from: string, to: string) =>
+  applyChanges(text, keepingOwnEmails((now) => renameStage(now, from, to), ["ask"])(text).changes);
 
 test("the filter still matches emails that were sent under a published ID", () => {
-  const twice = renamed(renamed(waiting, "ask", "draft"), "draft", "invite");
-  expect(at(twice)).toBe(
+  const twice = withRenamedStage(withRenamedStage(waitingForClick, "ask", "draft"), "draft", "invite");
+  expect(transitionValue(twice)).toBe(
     'signal.data.journey == "signup" && (signal.data.place.startsWith("stage/invite/") || signal.data.place.startsWith("stage/ask/"))',
   );
-  expect(at(renamed(twice, "invite", "ask"))).toBe(own);
-  expect(at(enter(twice, "on", "shop.paid"))).toBeUndefined();
+  expect(transitionValue(withRenamedStage(twice, "invite", "ask"))).toBe(ownEmailFilter);
+  expect(transitionValue(enter(twice, "on", "shop.paid"))).toBeUndefined();
   const stage = stageOf(twice, "invite");
   if (!stage) throw new Error("no such stage");
-  const copied = edited(twice, (text) => duplicateStage(text, stage));
-  const id = String(valueAt(plain(copied), ["stages", 1, "stage"]));
-  expect(at(copied, "where", 1)).toBe(own.replace("ask", id));
+  const copied = applyEdit(twice, (text) => duplicateStage(text, stage));
+  const id = String(valueAt(parsePlainValue(copied), ["stages", 1, "stage"]));
+  expect(transitionValue(copied, "where", 1)).toBe(ownEmailFilter.replace("ask", id));
 });

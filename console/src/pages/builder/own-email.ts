@@ -6,27 +6,30 @@ import {
   type Value,
   isMap,
   itemPaths,
-  plain,
+  parsePlainValue,
   signalsOf,
   stepSignal,
   textOf,
   valueAt,
 } from "../../document";
-import { type Edit, put, together } from "./edits";
+import { type Edit, setOrRemove, combineEdits } from "./edits";
 
-const ofJourney = (name: string) => `signal.data.journey == ${JSON.stringify(name)}`;
-const ofStage = (name: string) => `signal.data.place.startsWith(${JSON.stringify(`stage/${name}/`)})`;
-const ofStages = (names: string[]) =>
-  names.length > 1 ? `(${names.map(ofStage).join(" || ")})` : names.map(ofStage).join("");
-const PLACE = String.raw`signal\.data\.place\.startsWith\("stage/([^/"]+)/"\)`;
-/** Matches what `ofStages` writes: a stage's current ID, then the IDs under which it was published. */
-const PLACES = new RegExp(String.raw`(?<=^|\s)\(${PLACE}(?: \|\| ${PLACE})+\)|${PLACE}`, "g");
+const journeyFilter = (name: string) => `signal.data.journey == ${JSON.stringify(name)}`;
+const stageFilter = (name: string) => `signal.data.place.startsWith(${JSON.stringify(`stage/${name}/`)})`;
+const stagesFilter = (names: string[]) =>
+  names.length > 1 ? `(${names.map(stageFilter).join(" || ")})` : names.map(stageFilter).join("");
+const STAGE_FILTER_PATTERN = String.raw`signal\.data\.place\.startsWith\("stage/([^/"]+)/"\)`;
+/** Matches what `stagesFilter` writes: a stage's current ID, then the IDs under which it was published. */
+const STAGES_FILTER_PATTERN = new RegExp(
+  String.raw`(?<=^|\s)\(${STAGE_FILTER_PATTERN}(?: \|\| ${STAGE_FILTER_PATTERN})+\)|${STAGE_FILTER_PATTERN}`,
+  "g",
+);
 
 /** Rewrites the stage IDs in each part of a filter that names `stage`. `change` receives that part's other IDs. */
-const withIds = (filter: string, stage: string, change: (others: string[]) => string[]) =>
-  filter.replaceAll(PLACES, (part) => {
-    const ids = Array.from(part.matchAll(new RegExp(PLACE, "g")), (match) => match[1] ?? "");
-    return ids.includes(stage) ? ofStages([...new Set(change(ids.filter((id) => id !== stage)))]) : part;
+const rewriteStageIds = (filter: string, stage: string, change: (others: string[]) => string[]) =>
+  filter.replaceAll(STAGES_FILTER_PATTERN, (part) => {
+    const ids = Array.from(part.matchAll(new RegExp(STAGE_FILTER_PATTERN, "g")), (match) => match[1] ?? "");
+    return ids.includes(stage) ? stagesFilter([...new Set(change(ids.filter((id) => id !== stage)))]) : part;
   });
 
 const isEngagement = (type: string) => type === "email.opened" || type === "email.clicked";
@@ -49,48 +52,50 @@ export const withOwnEmail =
   (text) => {
     if (!journey.stages.some(sendsEmail)) return edit(text);
     const sendsFirst = stage.actions.some(({ kind, path }) => kind === "email" && path[2] === "enter");
-    const where = [ofJourney(journey.name), ...(sendsFirst ? [ofStage(stage.name)] : [])].join(" && ");
+    const where = [journeyFilter(journey.name), ...(sendsFirst ? [stageFilter(stage.name)] : [])].join(" && ");
     const waits = (root: Value | undefined) =>
       [transition, ...stepsOf(root, transition)].filter((path) => waitsForEmail(valueAt(root, path))).map(String);
-    return together(edit, (now) => {
-      const root = plain(now);
-      const [before, after] = [waits(plain(text)), waits(root)];
+    return combineEdits(edit, (now) => {
+      const root = parsePlainValue(now);
+      const [before, after] = [waits(parsePlainValue(text)), waits(root)];
       const edits = [transition, ...stepsOf(root, transition)].flatMap((path) => {
         const [value, filter] = [valueAt(root, path), valueAt(root, [...path, "where"])];
         const [was, is] = [before, after].map((all) => all.includes(String(path)));
-        if (was && !is && withIds(textOf(filter), stage.name, () => [stage.name]) === where)
-          return put([...path, "where"], undefined);
+        if (was && !is && rewriteStageIds(textOf(filter), stage.name, () => [stage.name]) === where)
+          return setOrRemove([...path, "where"], undefined);
         // Reordering steps changes their paths, but must not add filters to them.
         const isNew =
           is &&
           !was &&
           (after.length > before.length || [before, after].some((all) => all.includes(String(transition))));
         if (!isNew || filter !== undefined) return [];
-        return isMap(value) ? put([...path, "where"], where) : put(path, { on: stepSignal(value), where });
+        return isMap(value)
+          ? setOrRemove([...path, "where"], where)
+          : setOrRemove(path, { on: stepSignal(value), where });
       });
-      return together(...edits)(now);
+      return combineEdits(...edits)(now);
     })(text);
   };
 
 /** Rewrites the filters that name this journey. */
-const refilter =
+const rewriteFilters =
   (journey: string, rewrite: (filter: string) => string, only?: string): Edit =>
   (text) => {
-    const root = plain(text);
+    const root = parsePlainValue(text);
     const edits = itemPaths(root, ["stages"])
       .filter((stage) => only === undefined || valueAt(root, [...stage, "stage"]) === only)
       .flatMap((stage) => itemPaths(root, [...stage, "transitions"]))
       .flatMap((transition) => [transition].concat(stepsOf(root, transition)))
       .flatMap((path) => {
         const filter = textOf(valueAt(root, [...path, "where"]));
-        return filter.includes(ofJourney(journey)) && rewrite(filter) !== filter
-          ? put([...path, "where"], rewrite(filter))
+        return filter.includes(journeyFilter(journey)) && rewrite(filter) !== filter
+          ? setOrRemove([...path, "where"], rewrite(filter))
           : [];
       });
-    return together(...edits)(text);
+    return combineEdits(...edits)(text);
   };
 
-const nameOf = (text: string) => textOf(valueAt(plain(text), ["journey"]));
+const nameOf = (text: string) => textOf(valueAt(parsePlainValue(text), ["journey"]));
 
 /** Makes filters follow an edit that renames the journey, or renames or copies a stage. A published ID stays in the filter, because sent emails carry it. */
 export const keepingOwnEmails =
@@ -101,11 +106,18 @@ export const keepingOwnEmails =
     const { renamed, copied } = gesture;
     const [name, stage] = [nameOf(text), renamed ?? copied];
     const kept = (others: string[]) => (renamed ? [...published.filter((id) => id === renamed.from), ...others] : []);
-    return together(
+    return combineEdits(
       () => gesture,
       ...(stage
-        ? [refilter(name, (filter) => withIds(filter, stage.from, (others) => [stage.to, ...kept(others)]), copied?.to)]
+        ? [
+            rewriteFilters(
+              name,
+              (filter) => rewriteStageIds(filter, stage.from, (others) => [stage.to, ...kept(others)]),
+              copied?.to,
+            ),
+          ]
         : []),
-      (now) => refilter(name, (filter) => filter.replaceAll(ofJourney(name), ofJourney(nameOf(now))))(now),
+      (now) =>
+        rewriteFilters(name, (filter) => filter.replaceAll(journeyFilter(name), journeyFilter(nameOf(now))))(now),
     )(text);
   };

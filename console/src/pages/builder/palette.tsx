@@ -1,12 +1,12 @@
 // The palette. Clicking a block adds it to the selected stage; a block can also be dragged onto a card.
 import type { EndpointOperation } from "../../api";
-import { type Stage, read } from "../../document";
+import { type Stage, parseJourney } from "../../document";
 import { offeredActions } from "../../document/actions";
-import { Button, Check, Icon, type IconName } from "../../components";
+import { Button, Checkbox, Icon, type IconName } from "../../components";
 import { actionIcons } from "../../components/drawing";
-import { newTaskWay } from "./awaited";
+import { newTaskTransition } from "./awaited";
 import style from "./builder.module.css";
-import { type Edit, append, together } from "./edits";
+import { type Edit, append, combineEdits } from "./edits";
 import { newSms } from "./forms/sms";
 import {
   type TriggerKind,
@@ -15,7 +15,7 @@ import {
   newBranch,
   newReminder,
   newStage,
-  newWay,
+  newTransition,
   triggerKinds,
 } from "./gestures";
 
@@ -28,7 +28,7 @@ interface Block {
 }
 
 function stagesOf(text: string) {
-  const reading = read(text);
+  const reading = parseJourney(text);
   return "journey" in reading ? reading.journey.stages : [];
 }
 
@@ -37,7 +37,7 @@ const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typ
   icon,
   add: (target) => (text) => {
     const added = newStage(text, target?.name, outcome);
-    return together(
+    return combineEdits(
       () => added,
       (now) => {
         const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
@@ -48,13 +48,13 @@ const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typ
 });
 
 /** Applies an edit to the target stage, or to a new stage if there is no target. */
-const inStage =
+const editInStage =
   (edit: (stage: Stage) => Edit) =>
   (target: Stage | undefined): Edit =>
   (text) => {
     if (target) return edit(target)(text);
     const added = newStage(text);
-    return together(
+    return combineEdits(
       () => added,
       (now) => {
         const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
@@ -64,19 +64,19 @@ const inStage =
   };
 
 export const addEmail = (template: string, target: Stage | undefined): Edit =>
-  inStage((stage) => append([...stage.path, "enter"], newAction("email", { template })))(target);
+  editInStage((stage) => append([...stage.path, "enter"], newAction("email", { template })))(target);
 
 const transitionBlock = (kind: TriggerKind, icon: IconName): Block => ({
   label: triggerKinds[kind],
   icon,
   waits: true,
-  add: inStage((stage) => (text) => newWay(text, stage.name, "", kind)),
+  add: editInStage((stage) => (text) => newTransition(text, stage.name, "", kind)),
 });
 
 const smsBlock: Block = {
   label: "Send SMS",
   icon: "sms",
-  add: (target, operations) => inStage((stage) => append([...stage.path, "enter"], newSms(operations)))(target),
+  add: (target, operations) => editInStage((stage) => append([...stage.path, "enter"], newSms(operations)))(target),
 };
 
 const groups: Record<string, Block[]> = {
@@ -91,13 +91,13 @@ const groups: Record<string, Block[]> = {
     transitionBlock("after", "clock"),
     transitionBlock("idle", "clock"),
     transitionBlock("at", "calendar"),
-    { ...transitionBlock("when", "condition"), add: inStage((stage) => (text) => newBranch(text, stage)) },
-    { ...transitionBlock("task", "tasks"), add: inStage(newTaskWay) },
+    { ...transitionBlock("when", "condition"), add: editInStage((stage) => (text) => newBranch(text, stage)) },
+    { ...transitionBlock("task", "tasks"), add: editInStage(newTaskTransition) },
     {
       label: "Act and stay",
       icon: "undo",
       waits: true,
-      add: inStage((stage) => (text) => newWay(text, stage.name, null)),
+      add: editInStage((stage) => (text) => newTransition(text, stage.name, null)),
     },
   ],
   Timers: [
@@ -105,19 +105,19 @@ const groups: Record<string, Block[]> = {
       label: "Repeat",
       icon: "repeat",
       waits: true,
-      add: inStage((stage) => append([...stage.path, "repeat"], { every: "", do: [] })),
+      add: editInStage((stage) => append([...stage.path, "repeat"], { every: "", do: [] })),
     },
     {
       label: "Reminder",
       icon: "calendar",
       waits: true,
-      add: inStage((stage) => append([...stage.path, "remind"], newReminder)),
+      add: editInStage((stage) => append([...stage.path, "remind"], newReminder)),
     },
     {
       label: "Deadline",
       icon: "flag",
       waits: true,
-      add: inStage((stage) => append([...stage.path, "deadline"], { after: "" })),
+      add: editInStage((stage) => append([...stage.path, "deadline"], { after: "" })),
     },
   ],
   // The actions for developers are only in a stage's "Add action" menu.
@@ -126,15 +126,15 @@ const groups: Record<string, Block[]> = {
     .map(([kind, label]): Block => ({
       label,
       icon: actionIcons[kind],
-      add: inStage((stage) => append([...stage.path, "enter"], newAction(kind))),
+      add: editInStage((stage) => append([...stage.path, "enter"], newAction(kind))),
     }))
     .toSpliced(1, 0, smsBlock),
 };
 
 /** The drag data type. Its value is a block's label. */
-export const BLOCK = "application/x-sojourn-block";
+export const BLOCK_DRAG_TYPE = "application/x-sojourn-block";
 
-const fits = (block: Block, target: Stage | undefined) =>
+const canAddBlock = (block: Block, target: Stage | undefined) =>
   !block.waits || (target?.end === undefined && target?.split === undefined);
 
 /** The edit that adds a block to a stage, or undefined if it does not fit there. */
@@ -146,7 +146,7 @@ export function addBlock(
   const block = Object.values(groups)
     .flat()
     .find((one) => one.label === label);
-  return block && fits(block, target) ? block.add(target, operations) : undefined;
+  return block && canAddBlock(block, target) ? block.add(target, operations) : undefined;
 }
 
 interface PaletteProps {
@@ -170,12 +170,12 @@ export function Palette({ operations, target, act, counting, setCounting, showSh
               key={block.label}
               type="button"
               draggable
-              disabled={!fits(block, target)}
+              disabled={!canAddBlock(block, target)}
               title={
                 group === "Stages" || !target ? undefined : `Click to add to ${target.title}, or drag onto a stage`
               }
               onClick={() => act(block.add(target, operations))}
-              onDragStart={({ dataTransfer }) => dataTransfer.setData(BLOCK, block.label)}
+              onDragStart={({ dataTransfer }) => dataTransfer.setData(BLOCK_DRAG_TYPE, block.label)}
             >
               <Icon name={block.icon} /> {block.label}
             </button>
@@ -184,7 +184,7 @@ export function Palette({ operations, target, act, counting, setCounting, showSh
       ))}
       <div className={style.paletteEnd}>
         {counting !== undefined && (
-          <Check label="Show counts" checked={counting} onChange={(event) => setCounting(event.target.checked)} />
+          <Checkbox label="Show counts" checked={counting} onChange={(event) => setCounting(event.target.checked)} />
         )}
         <Button small look="quiet" onClick={showShortcuts}>
           Shortcuts

@@ -1,12 +1,21 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
-import { go } from "../../routing";
-import { type Journey, lines } from "../../document";
-import { Decision, Icon, Quiet, Spoken, Tag, ErrorBox, Waiting, useWho } from "../../components";
+import { navigate } from "../../routing";
+import { type Journey, diffLines } from "../../document";
+import {
+  ConfirmDialog,
+  Icon,
+  MutedText,
+  ScreenReaderText,
+  Tag,
+  ErrorBox,
+  LoadingSkeleton,
+  useActorFields,
+} from "../../components";
 import { MigrationOffer } from "../../components/migration";
-import { ShareField, shareOf } from "../../components/share-field";
-import { many, number } from "../../format/numbers";
-import { Failed } from "../../format/api-error";
+import { ShareField, parseShare } from "../../components/share-field";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { OperationError } from "../../format/api-error";
 import {
   ChangeKind,
   type JourneyChange,
@@ -14,31 +23,31 @@ import {
   JourneyState,
   type PlanPublishResponse,
   type PublishResponse,
-  change,
+  callWrite,
   refreshAll,
   useRead,
 } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useMigration } from "../../api/journeys/migrations";
-import { type Words, wordsFor } from "./change-words";
+import { type ChangeWording, changeWording } from "./change-words";
 import style from "./dialogs.module.css";
-import type { Work } from "./drafts";
+import type { DraftContent } from "./drafts";
 import { InlineCode } from "../../components/inline-code";
 import { locationOf } from "./notices";
 import { Replay } from "./replay";
-import { type Tried, TriedTag } from "./tried";
+import { type TestRun, TestRunTag } from "./tried";
 import type { Problem } from "./use-problems";
 
 interface PublishProps {
   workspace: string;
   journey: Journey;
-  work: Work;
+  work: DraftContent;
   /** The version the draft is based on; 0 for a new journey. */
   base: number;
   /** The ID of the published journey that is being edited. */
   editing: string | undefined;
   warnings: readonly Problem[];
-  tried: Tried | undefined;
+  tried: TestRun | undefined;
   close: () => void;
   published: (response: PublishResponse) => Promise<void>;
 }
@@ -50,17 +59,17 @@ const signs: Record<ChangeKind, readonly [sign: string, words: string]> = {
   [ChangeKind.CHANGED]: ["~", "changed"],
 };
 
-function Sign({ kind }: { kind: ChangeKind }) {
+function ChangeSign({ kind }: { kind: ChangeKind }) {
   const [sign, words] = signs[kind];
   return (
     <>
       <b aria-hidden="true">{sign}</b>
-      <Spoken>{words}:</Spoken>
+      <ScreenReaderText>{words}:</ScreenReaderText>
     </>
   );
 }
 
-type Title = Words["title"];
+type Title = ChangeWording["title"];
 
 /** What differs from the live version, in sentences, and line by line. */
 function Differences({
@@ -70,15 +79,15 @@ function Differences({
   after,
 }: {
   plan: PlanPublishResponse;
-  words: Words;
+  words: ChangeWording;
   before: string;
   after: string;
 }) {
-  const text = useMemo(() => lines(before, after), [before, after]);
+  const text = useMemo(() => diffLines(before, after), [before, after]);
   const changed = plan.stages.filter(({ change: kind }) => kind !== ChangeKind.UNSPECIFIED);
   const line = (one: JourneyChange) => (
     <li key={`${one.kind} ${one.place} ${one.text}`} data-sign={signs[one.kind][0]}>
-      <Sign kind={one.kind} /> <span>{words.change(one)}</span>
+      <ChangeSign kind={one.kind} /> <span>{words.change(one)}</span>
     </li>
   );
   if (text.length === 0) return <p>The code is unchanged.</p>;
@@ -92,8 +101,8 @@ function Differences({
           {changed.map(({ stage, change: kind, changes }) => (
             <Fragment key={stage}>
               <li data-sign={signs[kind][0]}>
-                <Sign kind={kind} /> <span>{words.title(stage)}</span>
-                {kind !== ChangeKind.CHANGED && <Quiet>{signs[kind][1]}</Quiet>}
+                <ChangeSign kind={kind} /> <span>{words.title(stage)}</span>
+                {kind !== ChangeKind.CHANGED && <MutedText>{signs[kind][1]}</MutedText>}
               </li>
               {changes.length > 0 && (
                 <li>
@@ -122,14 +131,22 @@ function Differences({
   );
 }
 
-function Inside({ plan, title, migrates }: { plan: PlanPublishResponse; title: Title; migrates: boolean }) {
+function CustomersInProgress({
+  plan,
+  title,
+  migrates,
+}: {
+  plan: PlanPublishResponse;
+  title: Title;
+  migrates: boolean;
+}) {
   const stages = plan.stages.filter(({ inside }) => inside > 0n);
   const missing = plan.missingShards.length;
   return (
     <>
       {missing > 0 && (
         <Tag tone="warn" icon="warning">
-          Excludes {many(missing, "unavailable shard")}
+          Excludes {pluralise(missing, "unavailable shard")}
         </Tag>
       )}
       {plan.inside === 0n ? (
@@ -140,7 +157,7 @@ function Inside({ plan, title, migrates }: { plan: PlanPublishResponse; title: T
         <p>
           {plan.inside === 1n
             ? "The customer in progress stays"
-            : `The ${many(plan.inside, "customer")} in progress stay`}{" "}
+            : `The ${pluralise(plan.inside, "customer")} in progress stay`}{" "}
           on their current version.
         </p>
       )}
@@ -150,15 +167,15 @@ function Inside({ plan, title, migrates }: { plan: PlanPublishResponse; title: T
             <div key={stage}>
               <dt>
                 {title(stage)}
-                {kind === ChangeKind.REMOVED && <Quiet> · not in the new version</Quiet>}
+                {kind === ChangeKind.REMOVED && <MutedText> · not in the new version</MutedText>}
                 {versions.length > 1 && (
-                  <Quiet>
+                  <MutedText>
                     {" "}
-                    · {versions.map((one) => `${number(one.inside)} on version ${one.version}`).join(", ")}
-                  </Quiet>
+                    · {versions.map((one) => `${formatNumber(one.inside)} on version ${one.version}`).join(", ")}
+                  </MutedText>
                 )}
               </dt>
-              <dd>{number(inside)}</dd>
+              <dd>{formatNumber(inside)}</dd>
             </div>
           ))}
         </dl>
@@ -167,7 +184,7 @@ function Inside({ plan, title, migrates }: { plan: PlanPublishResponse; title: T
   );
 }
 
-export default function Publish({
+export default function PublishDialog({
   workspace,
   journey,
   work,
@@ -178,7 +195,7 @@ export default function Publish({
   close,
   published,
 }: PublishProps) {
-  const who = useWho({ why: "Version note", optional: true });
+  const who = useActorFields({ why: "Version note", optional: true });
   const { text, tests } = work;
   // Set once the version is published, so that only the migration is repeated if starting it fails.
   const [response, setResponse] = useState<PublishResponse>();
@@ -193,14 +210,14 @@ export default function Publish({
     { workspace, journey: journey.name, version: plan?.liveVersion },
     { when: update, every: false },
   ).data;
-  const words = useMemo(() => wordsFor(live?.text ?? "", text), [live, text]);
+  const words = useMemo(() => changeWording(live?.text ?? "", text), [live, text]);
   const { title } = words;
   const last = live?.journey?.versions.find(({ version }) => version === plan?.liveVersion);
   // A fix to a version that is being rolled out must not reach everyone by default.
   const rollout = live?.journey?.rollout;
   const [typedShare, setTypedShare] = useState<string>();
   const shareText = typedShare ?? String(rollout?.share ?? 100);
-  const share = shareOf(shareText);
+  const share = parseShare(shareText);
   const to = plan?.version ?? 0;
   // A version that is rolled out to nobody takes no migrated customers either.
   const sources =
@@ -218,11 +235,11 @@ export default function Publish({
       expectedLive: plan?.liveVersion,
     };
     try {
-      return await change(Journeys.method.publish, request);
+      return await callWrite(Journeys.method.publish, request);
     } catch (error) {
-      if (!(error instanceof Failed) || error.apiError.cause !== "other_live") throw error;
+      if (!(error instanceof OperationError) || error.apiError.cause !== "other_live") throw error;
       planned.again();
-      throw new Failed({
+      throw new OperationError({
         ...error.apiError,
         title: "Another version went live in the meantime",
         advice: "Nothing was published. Review the dialog again before you publish.",
@@ -238,10 +255,10 @@ export default function Publish({
     const batch = migration.isOn ? await migration.start(who.actor(), reason, done) : undefined;
     await published(result);
     void refreshAll();
-    if (batch !== undefined) go({ page: "batches", workspace, number: batch });
+    if (batch !== undefined) navigate({ page: "batches", workspace, number: batch });
   };
   return (
-    <Decision
+    <ConfirmDialog
       wide
       title={`Publish ${journey.title}`}
       verb={update ? `Publish version ${plan.version}${migration.isOn ? " and migrate" : ""}` : "Publish"}
@@ -258,16 +275,16 @@ export default function Publish({
       act={act}
       done={`${journey.title} is published`}
     >
-      {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <Waiting />)}
+      {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <LoadingSkeleton />)}
       {plan?.valid && first && (
         <p>
-          This publishes a new journey with {many(journey.stages.length, "stage")}.{" "}
+          This publishes a new journey with {pluralise(journey.stages.length, "stage")}.{" "}
           {journey.entry.length === 0
             ? "It has no entry trigger yet."
             : `${journey.entry.length === 1 ? "Entry trigger" : "Entry triggers"}: ${journey.entry.map((rule) => rule.label).join("; ")}.`}
         </p>
       )}
-      {first && <TriedTag tried={tried} />}
+      {first && <TestRunTag tried={tried} />}
       {plan && !plan.valid && (
         <ul className={style.warnings} role="alert">
           {plan.problems
@@ -315,7 +332,7 @@ export default function Publish({
           </section>
           <section>
             <h3>In progress</h3>
-            <Inside plan={plan} title={title} migrates={migration.isOn} />
+            <CustomersInProgress plan={plan} title={title} migrates={migration.isOn} />
             {migration.isOffered && (
               <MigrationOffer
                 {...migration.form}
@@ -326,14 +343,14 @@ export default function Publish({
           </section>
           <section>
             <h3>Checks</h3>
-            <TriedTag tried={tried} />
+            <TestRunTag tried={tried} />
             <Replay workspace={workspace} journey={journey} text={text} />
           </section>
         </>
       )}
       {warnings.length > 0 && (
         <section>
-          <h3>{many(warnings.length, "warning")}</h3>
+          <h3>{pluralise(warnings.length, "warning")}</h3>
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
@@ -345,6 +362,6 @@ export default function Publish({
         </section>
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -2,17 +2,17 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import type { Journey } from "../../document";
-import { Button, Icon, Quiet, ErrorBox } from "../../components";
-import { many, number, percent } from "../../format/numbers";
+import { Button, Icon, MutedText, ErrorBox } from "../../components";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { titleOf } from "../../format/states";
-import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useAnswer } from "../../api";
+import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useApiQuery } from "../../api";
 import { useCan } from "../../api/access/can";
 import style from "./dialogs.module.css";
 
 /** Replaying thousands of customers takes longer than reading a page. */
-const patience = 60_000;
+const REPLAY_TIMEOUT_MS = 60_000;
 
-function endsOf({ outcomes }: ReplayReport): Map<string, bigint> {
+function countOutcomes({ outcomes }: ReplayReport): Map<string, bigint> {
   const ends = new Map<string, bigint>();
   for (const { outcome, status, count } of outcomes) {
     const word = outcome || statusWord(status);
@@ -23,9 +23,9 @@ function endsOf({ outcomes }: ReplayReport): Map<string, bigint> {
 
 export function Replay({ workspace, journey, text }: { workspace: string; journey: Journey; text: string }) {
   const [asked, setAsked] = useState(false);
-  const read = useAnswer(
+  const read = useApiQuery(
     ["replay", workspace, text],
-    (signal) => call(Journeys.method.replay, { workspace, text }, signal, patience),
+    (signal) => call(Journeys.method.replay, { workspace, text }, signal, REPLAY_TIMEOUT_MS),
     { when: asked, every: false },
   );
   const { data } = read;
@@ -36,7 +36,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
         <Button small onClick={() => setAsked(true)}>
           <Icon name="play" size={14} /> Replay recorded signals
         </Button>
-        <Quiet>See where the last 1,000 customers would have ended up.</Quiet>
+        <MutedText>See where the last 1,000 customers would have ended up.</MutedText>
       </p>
     );
   }
@@ -49,7 +49,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   }
   const { live, text: mine, customers, signals, differ, differences, liveVersion } = data;
   if (!live || !mine || customers === 0n) return <p>There are no recorded signals to replay.</p>;
-  const [before, after] = [endsOf(live), endsOf(mine)];
+  const [before, after] = [countOutcomes(live), countOutcomes(mine)];
   const rows = [...new Set([...before.keys(), ...after.keys()])].toSorted(
     (a, b) => Number((before.get(b) ?? 0n) - (before.get(a) ?? 0n)) || (a < b ? -1 : 1),
   );
@@ -59,12 +59,12 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   return (
     <div className={style.replay}>
       <p>
-        <b>{percent(after.get("converted") ?? 0n, mine.started)}</b> would have converted;{" "}
-        {percent(before.get("converted") ?? 0n, live.started)} did with version {liveVersion}.{" "}
-        <Quiet>
+        <b>{formatPercent(after.get("converted") ?? 0n, mine.started)}</b> would have converted;{" "}
+        {formatPercent(before.get("converted") ?? 0n, live.started)} did with version {liveVersion}.{" "}
+        <MutedText>
           {data.more ? "The last " : ""}
-          {many(customers, "customer")}, {many(signals, "signal")}.
-        </Quiet>
+          {pluralise(customers, "customer")}, {pluralise(signals, "signal")}.
+        </MutedText>
       </p>
       <table>
         <thead>
@@ -78,14 +78,14 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
           {rows.map((row) => (
             <tr key={row}>
               <th scope="row">{titleOf(row)}</th>
-              <td>{number(before.get(row) ?? 0n)}</td>
-              <td>{number(after.get(row) ?? 0n)}</td>
+              <td>{formatNumber(before.get(row) ?? 0n)}</td>
+              <td>{formatNumber(after.get(row) ?? 0n)}</td>
             </tr>
           ))}
           <tr>
             <th scope="row">In progress</th>
-            <td>{number(live.active)}</td>
-            <td>{number(mine.active)}</td>
+            <td>{formatNumber(live.active)}</td>
+            <td>{formatNumber(mine.active)}</td>
           </tr>
         </tbody>
       </table>
@@ -93,7 +93,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
         <p>No customer would end up in a different stage.</p>
       ) : (
         <details>
-          <summary>{many(differ, "customer")} would end up in a different stage</summary>
+          <summary>{pluralise(differ, "customer")} would end up in a different stage</summary>
           <ul>
             {differences.map(
               ({ customer, live: was, text: now }) =>
@@ -107,14 +107,14 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
                 ),
             )}
             {differ > BigInt(differences.length) && (
-              <li>and {many(differ - BigInt(differences.length), "other", "others")}</li>
+              <li>and {pluralise(differ - BigInt(differences.length), "other", "others")}</li>
             )}
           </ul>
         </details>
       )}
       {data.leftOut.map(({ why, count }) => (
         <p key={why} className={style.quiet}>
-          {many(count, "customer")} left out: {why}
+          {pluralise(count, "customer")} left out: {why}
         </p>
       ))}
     </div>

@@ -1,7 +1,7 @@
 // The draft's save status.
 import { useState } from "react";
-import { Button, Decision, Tag } from "../../components";
-import { clockTime, micros } from "../../format/times";
+import { Button, ConfirmDialog, Tag } from "../../components";
+import { clockTime, toMicros } from "../../format/times";
 import type { Draft } from "../../api";
 import style from "./dialogs.module.css";
 import type { Autosave } from "./use-autosave";
@@ -14,7 +14,7 @@ function statusOf({ state, pending }: Autosave): string {
     case "unchanged":
       return "No changes";
     case "saved":
-      return `Draft saved at ${clockTime(micros(state.at))}`;
+      return `Draft saved at ${clockTime(toMicros(state.at))}`;
     case "local":
       return `${state.why === undefined ? "" : `${state.why}. `}Draft saved in this browser only`;
     case "lost":
@@ -31,7 +31,7 @@ interface SavedProps {
   discarded: () => void;
 }
 
-export function Saved({ autosave, reload, discarded }: SavedProps) {
+export function SaveStatus({ autosave, reload, discarded }: SavedProps) {
   const { state, newer, base } = autosave;
   const [discarding, setDiscarding] = useState(false);
   return (
@@ -53,7 +53,7 @@ export function Saved({ autosave, reload, discarded }: SavedProps) {
         </Button>
       )}
       {discarding && (
-        <Decision
+        <ConfirmDialog
           danger
           title="Discard this draft?"
           verb="Discard draft"
@@ -69,7 +69,7 @@ export function Saved({ autosave, reload, discarded }: SavedProps) {
               : "All unpublished changes will be deleted. The live version is not affected."}{" "}
             This cannot be undone.
           </p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </div>
   );

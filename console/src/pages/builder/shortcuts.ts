@@ -1,9 +1,9 @@
 // Keyboard shortcuts for the whole page and for the canvas.
 import { useEffect, useEffectEvent } from "react";
-import type { Stage, Way } from "../../document";
+import type { Stage, Transition } from "../../document";
 import { duplicateStage } from "./copy-stage";
 import type { Edit } from "./edits";
-import { newStage, newWay, removeStage, removeWay, reorder } from "./gestures";
+import { newStage, newTransition, removeStage, removeTransition, reorderTransition } from "./gestures";
 
 export function usePageShortcuts(actions: Record<"nextProblem" | "save" | "undo" | "redo" | "help", () => void>) {
   const press = useEffectEvent((event: KeyboardEvent) => {
@@ -32,17 +32,21 @@ export function usePageShortcuts(actions: Record<"nextProblem" | "save" | "undo"
 }
 
 /** The edit that a key makes on the canvas, if any. */
-export function canvasEdit(event: KeyboardEvent, stage: Stage | undefined, way: Way | undefined): Edit | undefined {
+export function canvasEdit(
+  event: KeyboardEvent,
+  stage: Stage | undefined,
+  way: Transition | undefined,
+): Edit | undefined {
   if (event.ctrlKey || event.metaKey) return undefined;
   const letter = event.altKey || event.shiftKey ? "" : event.key.toLowerCase();
   if (letter === "n") return (text) => newStage(text, stage?.name);
   if (!stage) return undefined;
-  if (letter === "t") return (text) => newWay(text, stage.name);
+  if (letter === "t") return (text) => newTransition(text, stage.name);
   if (letter === "d") return (text) => duplicateStage(text, stage);
   if (event.key === "F2") return () => ({ changes: [], reveal: [...stage.path, "title"] });
   if (event.key === "Delete" || event.key === "Backspace")
-    return (text) => (way ? removeWay(text, stage, way) : removeStage(text, stage.name));
+    return (text) => (way ? removeTransition(text, stage, way) : removeStage(text, stage.name));
   if (way && event.altKey && (event.key === "ArrowUp" || event.key === "ArrowDown"))
-    return (text) => reorder(text, stage, way, event.key === "ArrowUp" ? -1 : 1);
+    return (text) => reorderTransition(text, stage, way, event.key === "ArrowUp" ? -1 : 1);
   return undefined;
 }

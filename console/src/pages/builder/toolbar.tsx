@@ -2,10 +2,10 @@
 import { type ReactNode, useEffect } from "react";
 import { Link, useRoute } from "../../routing";
 import { useWorkspace } from "../../api/workspaces/workspaces";
-import { Button, Choice, Icon, IconButton, Tag, buttonClass } from "../../components";
-import { many } from "../../format/numbers";
+import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass } from "../../components";
+import { pluralise } from "../../format/numbers";
 import style from "./builder.module.css";
-import { type Tried, TriedTag } from "./tried";
+import { type TestRun, TestRunTag } from "./tried";
 import type { Problems } from "./use-problems";
 
 export type View = "canvas" | "code";
@@ -27,7 +27,7 @@ interface ToolbarProps {
   listingProblems: boolean;
   toggleProblems: () => void;
   showSettings: () => void;
-  tried: Tried | undefined;
+  tried: TestRun | undefined;
   testing: boolean;
   toggleTesting: () => void;
   /** The save status. */
@@ -45,7 +45,7 @@ function ProblemCount({ problems: { list, errors, pending, failed } }: { problem
   if (list.length > 0) {
     return (
       <Tag tone={list.some(({ warning, blank }) => !warning && !blank) ? "bad" : "warn"} icon="warning">
-        {errors > 0 ? many(errors, "problem") : many(list.length, "warning")}
+        {errors > 0 ? pluralise(errors, "problem") : pluralise(list.length, "warning")}
       </Tag>
     );
   }
@@ -86,7 +86,7 @@ export function Toolbar(props: ToolbarProps) {
         </div>
         {props.children}
       </div>
-      <Choice
+      <ChoiceGroup
         label="View"
         value={props.view}
         options={[
@@ -105,7 +105,7 @@ export function Toolbar(props: ToolbarProps) {
           <Icon name="settings" /> Journey settings
         </Button>
         <Button aria-pressed={props.testing} onClick={props.toggleTesting}>
-          <Icon name="play" size={14} /> Test <TriedTag tried={props.tried} />
+          <Icon name="play" size={14} /> Test <TestRunTag tried={props.tried} />
         </Button>
         <Button needs="journeys.publish" look="primary" disabled={!publish} onClick={publish}>
           Publish…

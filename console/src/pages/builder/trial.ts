@@ -1,5 +1,17 @@
 // The tests of a journey, in the format of `sojourn journey test`. Like the journey, they are changed by minimal edits.
-import { type Path, Steps, type Value, add, apply, isMap, plain, remove, set, unset, valueAt } from "../../document";
+import {
+  type Path,
+  ChangeComposer,
+  type Value,
+  addListItem,
+  applyChanges,
+  isMap,
+  parsePlainValue,
+  removeAtPath,
+  setAtPath,
+  removeKey,
+  valueAt,
+} from "../../document";
 
 export type Step = { [key: string]: Value };
 
@@ -12,37 +24,37 @@ export interface Trial {
   steps: Step[];
 }
 
-const texts = (map: Value | undefined) =>
+const toStringMap = (map: Value | undefined) =>
   isMap(map) ? Object.fromEntries(Object.entries(map).map(([key, value]) => [key, String(value)])) : {};
 
 /** The tests of a file; undefined while it cannot be read. */
-export function trialsOf(text: string): Trial[] | undefined {
+export function parseTrials(text: string): Trial[] | undefined {
   if (text.trim() === "") return [];
-  const value = plain(text);
+  const value = parsePlainValue(text);
   const tests = isMap(value) ? value["tests"] : undefined;
   if (!Array.isArray(tests)) return undefined;
   return tests.filter(isMap).map(({ test, start, customer, groups, steps }) => ({
     name: String(test ?? ""),
     ...(typeof start === "string" && { start }),
-    customer: texts(customer),
-    ...(groups !== undefined && { groups: texts(groups) }),
+    customer: toStringMap(customer),
+    ...(groups !== undefined && { groups: toStringMap(groups) }),
     steps: Array.isArray(steps) ? steps.filter(isMap) : [],
   }));
 }
 
-const names = ["ada", "bo", "cleo", "dan", "eve", "finn", "gro", "hal", "ines", "jo"] as const;
+const customerNames = ["ada", "bo", "cleo", "dan", "eve", "finn", "gro", "hal", "ines", "jo"] as const;
 
 /** A time as test files have it, to the minute. */
-const startAt = (at: Date) => `${at.toISOString().slice(0, 16)}:00Z`;
+const formatStartTime = (at: Date) => `${at.toISOString().slice(0, 16)}:00Z`;
 
 export const withStart = (text: string, trial: number, start: Date): string =>
-  apply(text, set(text, ["tests", trial, "start"], startAt(start)));
+  applyChanges(text, setAtPath(text, ["tests", trial, "start"], formatStartTime(start)));
 
 /** Adds a test customer with the identifier that the journey prefers. The start is saved, so the test gives the same result later. */
 export function withTrial(text: string, journey: Value, start = new Date()): string {
-  const trials = trialsOf(text) ?? [];
+  const trials = parseTrials(text) ?? [];
   const taken = new Set(trials.map(({ name }) => name));
-  const name = names.find((one) => !taken.has(one)) ?? `customer ${trials.length + 1}`;
+  const name = customerNames.find((one) => !taken.has(one)) ?? `customer ${trials.length + 1}`;
   const wanted = isMap(journey) ? journey["identify_by"] : undefined;
   const key = Array.isArray(wanted) && typeof wanted[0] === "string" ? wanted[0] : "email";
   const number = trials.length + 1;
@@ -50,53 +62,57 @@ export function withTrial(text: string, journey: Value, start = new Date()): str
   const customer = key === "email" ? { email } : { [key]: `test-${number}`, email };
   if (trials.length === 0) {
     const written = Object.entries(customer).map(([id, value]) => `${id}: ${value}`);
-    return `tests:\n  - test: ${name}\n    start: ${startAt(start)}\n    customer: { ${written.join(", ")} }\n    steps: []\n`;
+    return `tests:\n  - test: ${name}\n    start: ${formatStartTime(start)}\n    customer: { ${written.join(", ")} }\n    steps: []\n`;
   }
-  return apply(text, add(text, ["tests"], trials.length, { test: name, start: startAt(start), customer, steps: [] }));
+  return applyChanges(
+    text,
+    addListItem(text, ["tests"], trials.length, { test: name, start: formatStartTime(start), customer, steps: [] }),
+  );
 }
 
 export const withoutTrial = (text: string, trial: number): string =>
-  (trialsOf(text) ?? []).length < 2 ? "" : apply(text, remove(text, ["tests", trial]));
+  (parseTrials(text) ?? []).length < 2 ? "" : applyChanges(text, removeAtPath(text, ["tests", trial]));
 
 /** Sets a test customer's group in a split. Without one, the split assigns the group as usual. */
 export function withGroup(text: string, trial: number, split: string, group: string | undefined): string {
-  const { [split]: _old, ...others } = trialsOf(text)?.[trial]?.groups ?? {};
+  const { [split]: _old, ...others } = parseTrials(text)?.[trial]?.groups ?? {};
   const groups = group === undefined ? others : { ...others, [split]: group };
   const path = ["tests", trial, "groups"];
-  return apply(text, Object.keys(groups).length === 0 ? unset(text, path) : set(text, path, groups));
+  return applyChanges(text, Object.keys(groups).length === 0 ? removeKey(text, path) : setAtPath(text, path, groups));
 }
 
 export function withStep(text: string, trial: number, step: Step): string {
-  const count = trialsOf(text)?.[trial]?.steps.length ?? 0;
+  const count = parseTrials(text)?.[trial]?.steps.length ?? 0;
   // Replace `[]` instead of adding to it, or all steps would be written on that one line.
   return count === 0
-    ? apply(text, set(text, ["tests", trial, "steps"], [step]))
-    : apply(text, add(text, ["tests", trial, "steps"], count, step));
+    ? applyChanges(text, setAtPath(text, ["tests", trial, "steps"], [step]))
+    : applyChanges(text, addListItem(text, ["tests", trial, "steps"], count, step));
 }
 
 /** Sets a key of a step, or removes it if the value is undefined. */
 export function withStepValue(text: string, trial: number, step: number, key: Path, value: Value | undefined): string {
   const path = ["tests", trial, "steps", step, ...key];
-  return apply(text, value === undefined ? unset(text, path) : set(text, path, value));
+  return applyChanges(text, value === undefined ? removeKey(text, path) : setAtPath(text, path, value));
 }
 
 /** Updates the steps that name a stage whose ID has changed. */
 export function withStageRenamed(text: string, from: string, to: string): string {
-  const edits = new Steps(text);
-  for (const [trial, { steps }] of (trialsOf(text) ?? []).entries()) {
+  const edits = new ChangeComposer(text);
+  for (const [trial, { steps }] of (parseTrials(text) ?? []).entries()) {
     for (const [index, step] of steps.entries()) {
       for (const key of [["expect", "stage"], ["override"]])
-        if (valueAt(step, key) === from) edits.do((now) => set(now, ["tests", trial, "steps", index, ...key], to));
+        if (valueAt(step, key) === from)
+          edits.do((now) => setAtPath(now, ["tests", trial, "steps", index, ...key], to));
     }
   }
   return edits.text;
 }
 
 export function withoutStep(text: string, trial: number, step: number): string {
-  const count = trialsOf(text)?.[trial]?.steps.length ?? 0;
-  return apply(
+  const count = parseTrials(text)?.[trial]?.steps.length ?? 0;
+  return applyChanges(
     text,
-    count < 2 ? set(text, ["tests", trial, "steps"], []) : remove(text, ["tests", trial, "steps", step]),
+    count < 2 ? setAtPath(text, ["tests", trial, "steps"], []) : removeAtPath(text, ["tests", trial, "steps", step]),
   );
 }
 
@@ -104,11 +120,11 @@ export function withoutStep(text: string, trial: number, step: number): string {
  * Accepts a test's actual results: copies each step's `expect` from `found`, a copy of the file with the results filled
  * in.
  */
-export function expecting(text: string, found: string, trial: number): string {
-  const steps = trialsOf(found)?.[trial]?.steps ?? [];
-  const edits = new Steps(text);
+export function acceptActualResults(text: string, found: string, trial: number): string {
+  const steps = parseTrials(found)?.[trial]?.steps ?? [];
+  const edits = new ChangeComposer(text);
   for (const [index, { expect }] of steps.entries()) {
-    if (expect !== undefined) edits.do((now) => set(now, ["tests", trial, "steps", index, "expect"], expect));
+    if (expect !== undefined) edits.do((now) => setAtPath(now, ["tests", trial, "steps", index, "expect"], expect));
   }
   return edits.text;
 }
@@ -121,7 +137,7 @@ const units = [
 ] as const;
 
 /** Formats microseconds as a journey duration such as `1d12h`, rounded up to whole seconds. */
-export function written(micros: bigint): string {
+export function formatJourneyDuration(micros: bigint): string {
   let left = (micros + 999_999n) / 1_000_000n;
   let text = "";
   for (const [unit, size] of units) {

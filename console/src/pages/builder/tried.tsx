@@ -1,11 +1,11 @@
 // Runs a draft's tests, and summarises the result in a badge.
 import { useEffect, useState } from "react";
 import { Tag } from "../../components";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { Journeys, type TriedTest, type TryResponse, call, toApiError } from "../../api";
-import { trialsOf } from "./trial";
+import { parseTrials } from "./trial";
 
-export interface Tried {
+export interface TestRun {
   /** The test file that was run. */
   tests: string;
   response?: TryResponse;
@@ -14,8 +14,8 @@ export interface Tried {
 }
 
 /** Runs the tests 300 ms after the last edit to them or to the journey. Outdated responses are ignored. */
-export function useTried(workspace: string, text: string, tests: string): Tried | undefined {
-  const [tried, setTried] = useState<Tried>();
+export function useTestRun(workspace: string, text: string, tests: string): TestRun | undefined {
+  const [tried, setTried] = useState<TestRun>();
   const some = tests.trim() !== "";
   useEffect(() => {
     if (!some) return undefined;
@@ -36,21 +36,21 @@ export function useTried(workspace: string, text: string, tests: string): Tried 
   return some ? tried : undefined;
 }
 
-export const failuresOf = ({ steps }: TriedTest) => steps.reduce((sum, { failures }) => sum + failures.length, 0);
+export const countFailures = ({ steps }: TriedTest) => steps.reduce((sum, { failures }) => sum + failures.length, 0);
 
 /** "6 tests pass" or "1 of 6 tests fails". Only tests with an `expect` are counted. */
-export function TriedTag({ tried }: { tried: Tried | undefined }) {
+export function TestRunTag({ tried }: { tried: TestRun | undefined }) {
   const { response, tests = "" } = tried ?? {};
-  const all = trialsOf(tests)?.filter(({ steps }) => steps.some(({ expect }) => expect !== undefined)).length ?? 0;
+  const all = parseTrials(tests)?.filter(({ steps }) => steps.some(({ expect }) => expect !== undefined)).length ?? 0;
   if (!response || all === 0) return null;
-  const wrong = response.tests.filter((test) => failuresOf(test) > 0).length + response.testProblems.length;
+  const wrong = response.tests.filter((test) => countFailures(test) > 0).length + response.testProblems.length;
   return wrong === 0 ? (
     <Tag tone="good" icon="check">
-      {many(all, "test passes", "tests pass")}
+      {pluralise(all, "test passes", "tests pass")}
     </Tag>
   ) : (
     <Tag tone="bad" icon="cross">
-      {wrong} of {many(Math.max(all, wrong), "test")} {wrong === 1 ? "fails" : "fail"}
+      {wrong} of {pluralise(Math.max(all, wrong), "test")} {wrong === 1 ? "fails" : "fail"}
     </Tag>
   );
 }

@@ -6,7 +6,7 @@ import { Button, Icon, type IconName } from "../../components";
 import type { NextSignal, TriedNext } from "../../api";
 import { stageTitle } from "../../api/journeys/journey";
 import { Suggestions } from "./forms/input";
-import { type Step, written } from "./trial";
+import { type Step, formatJourneyDuration } from "./trial";
 import { actionAt } from "./try-step";
 import style from "./try.module.css";
 
@@ -46,7 +46,7 @@ export function NextSteps({ next, clock, journey, known, signalTitle, add }: Nex
     add(step((name) => String(data.get(name)).trim()));
     event.currentTarget.reset();
   };
-  const wait = next?.due !== undefined && next.due > clock ? written(next.due - clock) : undefined;
+  const wait = next?.due !== undefined && next.due > clock ? formatJourneyDuration(next.due - clock) : undefined;
   return (
     <ul className={style.next} aria-label="Next step">
       {next?.signals.map((signal) => option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal)))}

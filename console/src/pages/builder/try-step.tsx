@@ -3,12 +3,12 @@ import { useState } from "react";
 import { type Journey, type Path, type Value, type ValueMap, isMap, textOf, titleOf, valueAt } from "../../document";
 import { actionKey, actionKinds, isActionKind } from "../../document/actions";
 import { durationWords } from "../../document/duration";
-import { Button, Icon, IconButton, type IconName, Spoken } from "../../components";
+import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../components";
 import { actionIcons } from "../../components/drawing";
-import { moment, toDate } from "../../format/times";
+import { formatDateTime, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
 import { stageOf, stageTitle } from "../../api/journeys/journey";
-import { itemsOf } from "../../api/executions/timeline";
+import { timelineItems } from "../../api/executions/timeline";
 import { Input } from "./forms/input";
 import { PairRows, parseValue, showValue } from "./forms/pairs";
 import { InlineCode } from "../../components/inline-code";
@@ -60,14 +60,14 @@ function actionResults({ at, action, subject, error, warnings }: TriedAction): R
     {
       at,
       icon: actionIcons[kind],
-      ...(error === "" ? { text } : { text: `${text} fails: ${explain(error)}`, tone: "bad" }),
+      ...(error === "" ? { text } : { text: `${text} fails: ${explainFailure(error)}`, tone: "bad" }),
     },
     ...warnings.map((warning): Result => ({ icon: "warning", text: warning, tone: "warn" })),
   ];
 }
 
 /** Why something failed, with advice for the usual cause. */
-function explain(message: string): string {
+function explainFailure(message: string): string {
   const { error, missing } = decodeActionError(message);
   if (missing === undefined) return error;
   return `${missing} is not set. Give it a value with Edit data, or add a fallback such as \`| default: "there"\`.`;
@@ -98,7 +98,7 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
         return what.case !== "action" && what.case !== "incident" && what.case !== "unrendered";
       }),
     }));
-    const effects = itemsOf([{ ...entry, parts }], () => journey)
+    const effects = timelineItems([{ ...entry, parts }], () => journey)
       .flatMap((item) => item.effects)
       .filter(({ tone }) => tone !== "quiet");
     const actions = tried.actions.filter(({ execution, number }) =>
@@ -109,7 +109,7 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
       ...actions.flatMap(actionResults),
       ...incidents.map(({ place, message }): Result => {
         const action = actionAt(journey, place);
-        const text = `${action ? `“${action.label}” fails` : "Incident"}: ${explain(message)}`;
+        const text = `${action ? `“${action.label}” fails` : "Incident"}: ${explainFailure(message)}`;
         return { at: entry.at, icon: "cross", text, tone: "bad" };
       }),
     ];
@@ -204,7 +204,11 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
         {tried &&
           resultsOf(tried, journey).map(({ at, icon, text, tone }, index) => (
             <p key={`${index} ${text}`} className={style.result}>
-              {at === undefined ? <span /> : <time dateTime={toDate(at).toISOString()}>{moment(at, start)}</time>}
+              {at === undefined ? (
+                <span />
+              ) : (
+                <time dateTime={toDate(at).toISOString()}>{formatDateTime(at, start)}</time>
+              )}
               <span data-tone={tone}>
                 {icon && <Icon name={icon} size={14} />}{" "}
                 {tone === "bad" || tone === "warn" ? <InlineCode>{text}</InlineCode> : text}
@@ -216,7 +220,7 @@ export function StepLine({ step, tried, journey, start, signalTitle, change, rem
         {step["expect"] !== undefined && tried && !failed && (
           <span data-tone="good" title="As expected">
             <Icon name="check" size={14} />
-            <Spoken>As expected</Spoken>
+            <ScreenReaderText>As expected</ScreenReaderText>
           </span>
         )}
         {remove && <IconButton small icon="undo" label="Remove this step" onClick={remove} />}

@@ -1,13 +1,13 @@
 // The test panel: runs the draft with test customers in virtual time, again after every change.
 import { useEffect, useRef, useState } from "react";
 import type { Journey, Value } from "../../document";
-import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
+import { Button, Icon, IconButton, ScreenReaderText, TextArea } from "../../components";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { summary } from "../../api/executions/why";
+import { summariseExecution } from "../../api/executions/why";
 import { InlineCode } from "../../components/inline-code";
 import {
-  expecting,
-  trialsOf,
+  acceptActualResults,
+  parseTrials,
   withGroup,
   withStart,
   withStep,
@@ -16,7 +16,7 @@ import {
   withoutStep,
   withoutTrial,
 } from "./trial";
-import { type Tried, failuresOf } from "./tried";
+import { type TestRun, countFailures } from "./tried";
 import { NextSteps } from "./try-next";
 import { TrySetup } from "./try-setup";
 import { StepLine } from "./try-step";
@@ -29,7 +29,7 @@ interface TryProps {
   /** Signal types to suggest. */
   known: readonly string[];
   tests: string;
-  tried: Tried | undefined;
+  tried: TestRun | undefined;
   change: (tests: string) => void;
   /** Which test customer is shown, from 1. */
   at: number;
@@ -49,10 +49,21 @@ function useFollow(count: number, finished: boolean) {
   return scroll;
 }
 
-export default function Try({ workspace, journey, value, known, tests, tried, change, at, show, close }: TryProps) {
+export default function TestPanel({
+  workspace,
+  journey,
+  value,
+  known,
+  tests,
+  tried,
+  change,
+  at,
+  show,
+  close,
+}: TryProps) {
   const [asCode, setAsCode] = useState(false);
   const titles = useSignalTitles(workspace);
-  const trials = trialsOf(tests);
+  const trials = parseTrials(tests);
   const index = Math.min(Math.max(at, 1), Math.max(1, trials?.length ?? 1)) - 1;
   const trial = asCode ? undefined : trials?.[index];
   // The previous result stays in view while the tests run again.
@@ -62,7 +73,7 @@ export default function Try({ workspace, journey, value, known, tests, tried, ch
   const clock = last?.at ?? found?.start ?? 0n;
   const steps = trial?.steps ?? [];
   const finished = tried?.tests === tests && found?.steps.length === steps.length;
-  const failed = found !== undefined && failuresOf(found) > 0;
+  const failed = found !== undefined && countFailures(found) > 0;
   const unsaved = steps.some((step) => step["expect"] === undefined);
 
   const scroll = useFollow(steps.length, finished);
@@ -70,7 +81,7 @@ export default function Try({ workspace, journey, value, known, tests, tried, ch
   const addCustomer = () => {
     const next = withTrial(tests, value);
     change(next);
-    show(trialsOf(next)?.length ?? 1);
+    show(parseTrials(next)?.length ?? 1);
   };
   return (
     <section className={style.try} aria-label="Test">
@@ -86,10 +97,10 @@ export default function Try({ workspace, journey, value, known, tests, tried, ch
               aria-pressed={number === index}
               onClick={() => show(number + 1)}
             >
-              {result && failuresOf(result) > 0 && (
+              {result && countFailures(result) > 0 && (
                 <span data-tone="bad">
                   <Icon name="cross" size={12} />
-                  <Spoken>Fails: </Spoken>
+                  <ScreenReaderText>Fails: </ScreenReaderText>
                 </span>
               )}
               <span>{name}</span>
@@ -104,7 +115,7 @@ export default function Try({ workspace, journey, value, known, tests, tried, ch
           <Button
             small
             disabled={!finished || !response?.asTest || (!unsaved && !failed)}
-            onClick={() => change(expecting(tests, response?.asTest ?? "", index))}
+            onClick={() => change(acceptActualResults(tests, response?.asTest ?? "", index))}
           >
             {failed && !unsaved ? "Accept new results" : unsaved ? "Save as test" : "Saved as test"}
           </Button>
@@ -155,7 +166,7 @@ export default function Try({ workspace, journey, value, known, tests, tried, ch
                 />
               ))}
             </ol>
-            {last?.why && <p className={style.note}>{titles.within(summary(last.why, journey, clock))}</p>}
+            {last?.why && <p className={style.note}>{titles.within(summariseExecution(last.why, journey, clock))}</p>}
           </>
         ) : (
           <div className={style.note}>

@@ -7,7 +7,7 @@ import { keepingOwnEmails } from "./own-email";
 import { withStageRenamed } from "./trial";
 import type { useSelection } from "./use-selection";
 
-export function useAct(
+export function useApplyEdit(
   editor: RefObject<EditorHandle | null>,
   { select, reveal }: ReturnType<typeof useSelection>,
   setTests: Dispatch<SetStateAction<string>>,

@@ -1,7 +1,16 @@
 // Saves the draft a second after each change, and when the builder is left.
 import { useCallback, useEffect, useRef, useState } from "react";
-import { type Draft, Journeys, call, refreshAll, toApiError, useAnswer } from "../../api";
-import { type OpenedDraft, type Slot, type Work, deleteDraft, dropLocal, same, saveLocal, storeDraft } from "./drafts";
+import { type Draft, Journeys, call, refreshAll, toApiError, useApiQuery } from "../../api";
+import {
+  type OpenedDraft,
+  type DraftSlot,
+  type DraftContent,
+  deleteDraft,
+  dropLocal,
+  isSameContent,
+  saveLocal,
+  storeDraft,
+} from "./drafts";
 
 export type SaveState =
   /** There are no changes to the version. */
@@ -20,7 +29,7 @@ export interface Autosave {
   /** The ID under which the draft is stored. */
   name: string | undefined;
   /** The version the draft is based on; 0 for an unpublished journey. */
-  base: { version: number; work: Work };
+  base: { version: number; work: DraftContent };
   /** Somebody else saved a newer draft, and there are no unsaved changes here. */
   newer: Draft | undefined;
   save: () => void;
@@ -31,15 +40,15 @@ export interface Autosave {
   /** Deletes the draft. Returns false if somebody else has changed it. */
   discard: () => Promise<boolean>;
   /** Deletes the draft once it has been published. */
-  published: (version: number, work: Work) => Promise<void>;
+  published: (version: number, work: DraftContent) => Promise<void>;
 }
 
-const PAUSE = 1_000;
+const SAVE_DELAY_MS = 1_000;
 /** The longest delay before a save while the user keeps editing, in milliseconds. */
-const LONGEST_PAUSE = 5_000;
-const RETRY = 10_000;
+const MAX_SAVE_DELAY_MS = 5_000;
+const RETRY_DELAY_MS = 10_000;
 
-export function useAutosave(workspace: string, session: string, opened: OpenedDraft, work: Work): Autosave {
+export function useAutosave(workspace: string, session: string, opened: OpenedDraft, work: DraftContent): Autosave {
   const [state, setState] = useState<SaveState>(
     opened.at === 0
       ? { is: "unchanged", revision: 0n }
@@ -48,15 +57,15 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
         : { is: "saved", at: opened.at, revision: opened.revision },
   );
   const [name, setName] = useState(opened.name);
-  const [confirmed, setConfirmed] = useState<Work>(opened);
+  const [confirmed, setConfirmed] = useState<DraftContent>(opened);
   const [base, setBase] = useState({ version: opened.base, work: opened.before });
   // Kept in a ref, because a save can finish after later renders, or after the builder has unmounted.
   const live = useRef({
     base,
     work,
-    slot: { name: opened.name, revision: opened.revision } as Slot,
+    slot: { name: opened.name, revision: opened.revision } as DraftSlot,
     /** What the server has; undefined if it has no draft. */
-    stored: (opened.at === 0 || opened.local ? undefined : opened) as Work | undefined,
+    stored: (opened.at === 0 || opened.local ? undefined : opened) as DraftContent | undefined,
     /** When the oldest unsaved change was made. */
     changedAt: undefined as number | undefined,
     abandoned: false,
@@ -75,7 +84,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
     const send = async () => {
       if (now.abandoned) return;
       const { work, slot, base } = now;
-      const unchanged = same(work, base.work);
+      const unchanged = isSameContent(work, base.work);
       const at = Date.now();
       try {
         const result = await (unchanged
@@ -88,7 +97,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
         now.slot = unchanged && base.version === 0 ? { name: undefined, revision: 0n } : result.slot;
         now.stored = unchanged ? undefined : work;
         dropLocal(workspace, slot.name);
-        if (!same(now.work, work)) backUp();
+        if (!isSameContent(now.work, work)) backUp();
         setName(now.slot.name);
         setConfirmed(work);
         // A deleted draft may still be in a cached response, so its last revision is remembered.
@@ -107,17 +116,17 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
   useEffect(() => {
     const now = live.current;
     now.work = work;
-    if (state.is === "conflict" || same(work, now.stored ?? now.base.work)) return undefined;
+    if (state.is === "conflict" || isSameContent(work, now.stored ?? now.base.work)) return undefined;
     const failed = state.is === "lost" || (state.is === "local" && state.why !== undefined);
     now.changedAt ??= Date.now();
-    const pause = Math.min(PAUSE, now.changedAt + LONGEST_PAUSE - Date.now());
-    const timer = setTimeout(() => void save(), failed ? RETRY : pause);
+    const pause = Math.min(SAVE_DELAY_MS, now.changedAt + MAX_SAVE_DELAY_MS - Date.now());
+    const timer = setTimeout(() => void save(), failed ? RETRY_DELAY_MS : pause);
     return () => clearTimeout(timer);
   }, [work, save, state]);
 
   useEffect(() => {
     const now = live.current;
-    const unsaved = () => !now.abandoned && !same(now.work, now.stored ?? now.base.work);
+    const unsaved = () => !now.abandoned && !isSameContent(now.work, now.stored ?? now.base.work);
     const hide = () => void (unsaved() && backUp());
     window.addEventListener("pagehide", hide);
     return () => {
@@ -126,7 +135,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
     };
   }, [backUp, save]);
 
-  const onServer = useAnswer(
+  const onServer = useApiQuery(
     ["draft on server", session, name],
     (signal) => call(Journeys.method.getDraft, { workspace, journey: name ?? "" }, signal),
     { when: name !== undefined && state.is !== "conflict" },
@@ -139,10 +148,13 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
   };
   return {
     state,
-    pending: !same(work, confirmed),
+    pending: !isSameContent(work, confirmed),
     name,
     base,
-    newer: settled && onServer && onServer.revision > state.revision && !same(onServer, work) ? onServer : undefined,
+    newer:
+      settled && onServer && onServer.revision > state.revision && !isSameContent(onServer, work)
+        ? onServer
+        : undefined,
     save: () => void save(),
     overwrite: (theirs) => {
       live.current.slot = { ...live.current.slot, revision: theirs?.revision ?? 0n };

@@ -1,25 +1,33 @@
 // The draft that is being edited: its text and tests, their saving, and the version that it is based on.
 import { useEffect, useMemo, useState } from "react";
-import { read } from "../../document";
-import { type OpenedDraft, type Work, same } from "./drafts";
+import { parseJourney } from "../../document";
+import { type OpenedDraft, type DraftContent, isSameContent } from "./drafts";
 import { useAutosave } from "./use-autosave";
-import { updatePlace } from "./use-selection";
+import { updateRoute } from "./use-selection";
 import { useSource } from "./use-source";
 
 export function useDraft(workspace: string, session: string, opened: OpenedDraft) {
   const source = useSource(opened.text);
   const { text } = source;
   const [tests, setTests] = useState(opened.tests);
-  const work = useMemo<Work>(() => ({ text, tests }), [text, tests]);
+  const work = useMemo<DraftContent>(() => ({ text, tests }), [text, tests]);
   const autosave = useAutosave(workspace, session, opened, work);
   const { base, name } = autosave;
   const isNew = base.version === 0;
   useEffect(() => {
-    if (isNew) updatePlace({ draft: name });
+    if (isNew) updateRoute({ draft: name });
   }, [isNew, name]);
   const publishedStages = useMemo(() => {
-    const reading = read(base.version === 0 ? "" : base.work.text);
+    const reading = parseJourney(base.version === 0 ? "" : base.work.text);
     return "journey" in reading ? reading.journey.stages.map((stage) => stage.name) : [];
   }, [base]);
-  return { source, work, setTests, autosave, isNew, isChanged: isNew || !same(work, base.work), publishedStages };
+  return {
+    source,
+    work,
+    setTests,
+    autosave,
+    isNew,
+    isChanged: isNew || !isSameContent(work, base.work),
+    publishedStages,
+  };
 }

@@ -2,7 +2,7 @@
 import { useMemo } from "react";
 import { type Journey, type Value, isMap, textOf, textsOf, valueAt } from "../../document";
 import { allActionPaths, kindOf } from "../../document/actions";
-import type { Known as KnownInCode } from "../../document/complete";
+import type { KnownNames } from "../../document/complete";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
 import { customerFields } from "../../api/customers/customer-fields";
@@ -10,7 +10,7 @@ import { Integrations } from "../../api/integrations/integrations";
 import { Templates } from "../../api/messaging/templates";
 import { useTopics } from "../../api/messaging/topics";
 
-export interface Known extends KnownInCode {
+export interface WorkspaceVocabulary extends KnownNames {
   templates: readonly { name: string; subject: string }[];
   /** The ID and title of each topic in the contact policy. */
   topics?: readonly (readonly [string, string])[];
@@ -50,7 +50,11 @@ function resultFields(value: Value): [string, string[]][] {
   });
 }
 
-export function useKnown(workspace: string, journey: Journey | undefined, value: Value): Known {
+export function useWorkspaceVocabulary(
+  workspace: string,
+  journey: Journey | undefined,
+  value: Value,
+): WorkspaceVocabulary {
   const { endpoints, operations } = useRead(Journeys.method.listEndpoints, { workspace }, { every: 30_000 }).data ?? {};
   const integrations = useRead(Integrations.method.list, { workspace }, { every: 30_000 }).data?.integrations;
   const templates = useRead(Templates.method.list, { workspace }, { every: 30_000 }).data?.templates;

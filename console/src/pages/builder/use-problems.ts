@@ -1,22 +1,31 @@
 // The problems of a journey, from the server's lint and the builder's own checks, located in the code, on cards and at fields.
 import { useEffect, useMemo, useState } from "react";
-import { type Path, type Span, type Value, pathOf, read, spanOf, valueAt, within } from "../../document";
+import {
+  type Path,
+  type Span,
+  type Value,
+  parseProblemPath,
+  parseJourney,
+  spanOf,
+  valueAt,
+  isWithinPath,
+} from "../../document";
 import { isActionKind } from "../../document/actions";
-import type { Mark } from "../../components/drawing";
-import type { Remark } from "../../components/editor";
+import type { ProblemMarker } from "../../components/drawing";
+import type { EditorProblem } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, call, toApiError } from "../../api";
-import { type Finding, check } from "./checks";
+import { type Finding, checkJourney } from "./checks";
 
-export interface Problem extends Remark, Finding {
+export interface Problem extends EditorProblem, Finding {
   key: string;
   line: number;
   /** The stage and transition it concerns. */
-  mark?: Mark;
+  mark?: ProblemMarker;
   /** No form shows the key it concerns, so it has to be fixed in the code. */
   inCode: boolean;
 }
 
-interface Validated {
+interface ValidationResult {
   text: string;
   problems: readonly ServerProblem[];
   /** Why the server could not check the text. */
@@ -26,8 +35,8 @@ interface Validated {
 }
 
 /** Validates 250 ms after the last change. Only the response for the newest text counts. */
-function useValidated(workspace: string, text: string): Validated | undefined {
-  const [validated, setValidated] = useState<Validated>();
+function useServerValidation(workspace: string, text: string): ValidationResult | undefined {
+  const [validated, setValidated] = useState<ValidationResult>();
   useEffect(() => {
     const control = new AbortController();
     const timer = setTimeout(() => {
@@ -84,7 +93,7 @@ function nearestSpan(text: string, path: Path): Span {
 }
 
 /** The part of a server path that the forms show: without unknown keys, and without an index into a single value. */
-function formPath(path: Path, root: Value, isKey: Validated["isKey"]): { path: Path; inCode: boolean } {
+function formPath(path: Path, root: Value, isKey: ValidationResult["isKey"]): { path: Path; inCode: boolean } {
   const known: (string | number)[] = [];
   let inAction = false;
   for (const step of path) {
@@ -97,17 +106,21 @@ function formPath(path: Path, root: Value, isKey: Validated["isKey"]): { path: P
 }
 
 /** Whether a finding already says what the server's message says. */
-function covers({ path: own, blank, replaces }: Finding, path: Path, { code, missingKeys }: ServerProblem): boolean {
-  if (replaces && within(path, replaces.path) && replaces.code === code) return true;
-  return blank && (within(path, own) || (within(own, path) && missingKeys.includes(String(own.at(-1)))));
+function findingCovers(
+  { path: own, blank, replaces }: Finding,
+  path: Path,
+  { code, missingKeys }: ServerProblem,
+): boolean {
+  if (replaces && isWithinPath(path, replaces.path) && replaces.code === code) return true;
+  return blank && (isWithinPath(path, own) || (isWithinPath(own, path) && missingKeys.includes(String(own.at(-1)))));
 }
 
-function locate(text: string, problem: Finding & Partial<Problem>, index: number): Problem {
+function locateProblem(text: string, problem: Finding & Partial<Problem>, index: number): Problem {
   const { path, message, warning } = problem;
   const { from, to } = problem.from === undefined ? nearestSpan(text, path) : (problem as Span);
-  const reading = read(text);
-  const stage = "journey" in reading ? reading.journey.stages.find((s) => within(path, s.path)) : undefined;
-  const way = stage?.ways.find((w) => within(path, w.path));
+  const reading = parseJourney(text);
+  const stage = "journey" in reading ? reading.journey.stages.find((s) => isWithinPath(path, s.path)) : undefined;
+  const way = stage?.ways.find((w) => isWithinPath(path, w.path));
   return {
     help: "",
     inCode: false,
@@ -120,16 +133,16 @@ function locate(text: string, problem: Finding & Partial<Problem>, index: number
   };
 }
 
-function serverProblems({ text, problems, isKey }: Validated): Problem[] {
-  const reading = read(text);
+function serverProblems({ text, problems, isKey }: ValidationResult): Problem[] {
+  const reading = parseJourney(text);
   const { journey, value } = "journey" in reading ? reading : { journey: undefined, value: null };
-  const own = journey ? check(value) : [];
+  const own = journey ? checkJourney(value) : [];
   return problems.flatMap((problem, index) => {
     const { path, line, column, message, help, warning } = problem;
-    const place = formPath(pathOf(path, journey), value, isKey);
-    if (own.some((finding) => covers(finding, place.path, problem))) return [];
+    const place = formPath(parseProblemPath(path, journey), value, isKey);
+    if (own.some((finding) => findingCovers(finding, place.path, problem))) return [];
     const span = line === 0 ? undefined : wordAt(text, line, column);
-    return [locate(text, { ...place, ...span, message, help, warning, blank: false }, index)];
+    return [locateProblem(text, { ...place, ...span, message, help, warning, blank: false }, index)];
   });
 }
 
@@ -146,13 +159,13 @@ export interface Problems {
 export const ID_TAKEN = "Another journey or draft already uses this ID.";
 
 export function useProblems(workspace: string, text: string, idTaken: boolean): Problems {
-  const validated = useValidated(workspace, text);
+  const validated = useServerValidation(workspace, text);
   const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
   return useMemo(() => {
-    const reading = read(text);
-    const own = "value" in reading ? check(reading.value) : [];
+    const reading = parseJourney(text);
+    const own = "value" in reading ? checkJourney(reading.value) : [];
     if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN, warning: false, blank: false });
-    const list = [...own.map((finding, index) => locate(text, finding, index)), ...fromServer].toSorted(
+    const list = [...own.map((finding, index) => locateProblem(text, finding, index)), ...fromServer].toSorted(
       (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,
     );
     return { list, errors: list.filter((p) => !p.warning).length, pending: !validated, failed: validated?.failed };

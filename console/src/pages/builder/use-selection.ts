@@ -1,37 +1,37 @@
 // What is selected on the canvas and open in the side panel. The selection is part of the URL.
 import { type RefObject, useCallback, useEffect, useMemo, useState } from "react";
 import { flushSync } from "react-dom";
-import { type WorkspaceRoute, go, read as readAddress } from "../../routing";
-import { type Journey, type Path, read, within } from "../../document";
-import type { Chosen } from "../../components/drawing";
+import { type WorkspaceRoute, navigate, parseRoute } from "../../routing";
+import { type Journey, type Path, parseJourney, isWithinPath } from "../../document";
+import type { DiagramSelection } from "../../components/drawing";
 import type { EditorHandle } from "../../components/editor";
 
-export type BuilderPlace = Extract<WorkspaceRoute, { page: "builder" }>;
+export type BuilderRoute = Extract<WorkspaceRoute, { page: "builder" }>;
 
 /** Changes the builder's URL without adding a history entry. */
-export function updatePlace(change: Partial<BuilderPlace>) {
-  const place = readAddress(location.pathname, location.hash);
-  if (place.page === "builder") go({ ...place, ...change }, true);
+export function updateRoute(change: Partial<BuilderRoute>) {
+  const place = parseRoute(location.pathname, location.hash);
+  if (place.page === "builder") navigate({ ...place, ...change }, true);
 }
 
 /** `applied`, or `applied/2` for its second transition. */
-const writeAt = (chosen: Chosen | undefined) =>
+const formatSelection = (chosen: DiagramSelection | undefined) =>
   chosen && (chosen.way === undefined ? chosen.stage : `${chosen.stage}/${chosen.way}`);
 
-function readAt(at: string | undefined): Chosen | undefined {
+function parseSelection(at: string | undefined): DiagramSelection | undefined {
   const [stage, way] = (at ?? "").split("/");
   if (!stage) return undefined;
   return way !== undefined && /^\d+$/.test(way) ? { stage, way: Number(way) } : { stage };
 }
 
 /** The selection whose form shows a path. Deadlines are edited in their stage's form. */
-function ownerOf(text: string, path: Path): Chosen | undefined {
-  const reading = read(text);
-  const stage = "journey" in reading ? reading.journey.stages.find((s) => within(path, s.path)) : undefined;
-  return stage && { stage: stage.name, way: stage.ways.find((w) => !w.deadline && within(path, w.path))?.number };
+function selectionForPath(text: string, path: Path): DiagramSelection | undefined {
+  const reading = parseJourney(text);
+  const stage = "journey" in reading ? reading.journey.stages.find((s) => isWithinPath(path, s.path)) : undefined;
+  return stage && { stage: stage.name, way: stage.ways.find((w) => !w.deadline && isWithinPath(path, w.path))?.number };
 }
 
-const CONTROL = ":is(input, select, textarea):not([data-secondary])";
+const CONTROL_SELECTOR = ":is(input, select, textarea):not([data-secondary])";
 
 /** Focuses the field for a path. In a group of fields, the first blank one is preferred. */
 function focusField(panel: HTMLElement, path: Path) {
@@ -41,7 +41,8 @@ function focusField(panel: HTMLElement, path: Path) {
   const details = target.closest("details");
   if (details) details.open = true;
   const control =
-    target.querySelector<HTMLElement>(`[data-blank] ${CONTROL}`) ?? target.querySelector<HTMLElement>(CONTROL);
+    target.querySelector<HTMLElement>(`[data-blank] ${CONTROL_SELECTOR}`) ??
+    target.querySelector<HTMLElement>(CONTROL_SELECTOR);
   if (target !== panel) target.scrollIntoView({ block: "nearest" });
   control?.focus();
   if (control instanceof HTMLInputElement) control.select();
@@ -53,22 +54,22 @@ export function useSelection(
   editor: RefObject<EditorHandle | null>,
   panel: RefObject<HTMLElement | null>,
 ) {
-  const chosen = useMemo(() => readAt(at), [at]);
+  const chosen = useMemo(() => parseSelection(at), [at]);
   const stage = journey?.stages.find((s) => s.name === chosen?.stage);
   const way = stage?.ways.find((w) => w.number === chosen?.way);
   const [panelOpen, setPanelOpen] = useState(true);
   // The list items on this path are expanded.
   const [opened, open] = useState<Path>(["entry", 0]);
 
-  const select = useCallback((next: Chosen | undefined) => {
-    updatePlace({ at: writeAt(next) });
+  const select = useCallback((next: DiagramSelection | undefined) => {
+    updateRoute({ at: formatSelection(next) });
     if (next) setPanelOpen(true);
   }, []);
 
   const reveal = useCallback(
     (path: Path) => {
       flushSync(() => {
-        select(ownerOf(editor.current?.text() ?? "", path));
+        select(selectionForPath(editor.current?.text() ?? "", path));
         setPanelOpen(true);
         open(path);
       });

@@ -1,6 +1,6 @@
 // The journey's text, which is the builder's only state, and the model parsed from it.
 import { useDeferredValue, useMemo, useState } from "react";
-import { type Journey, type Value, read } from "../../document";
+import { type Journey, type Value, parseJourney } from "../../document";
 import type { TextState } from "../../components/editor";
 
 export function useSource(initial: string) {
@@ -8,7 +8,7 @@ export function useSource(initial: string) {
   // The canvas may lag behind typing in the code editor, but other edits must show immediately.
   const deferred = useDeferredValue(state.text);
   const shown = state.gesture ? state.text : deferred;
-  const reading = useMemo(() => read(shown), [shown]);
+  const reading = useMemo(() => parseJourney(shown), [shown]);
   // While the text cannot be parsed, the canvas and the forms show its last readable state.
   const [readable, setReadable] = useState<{ journey: Journey; value: Value }>();
   if ("journey" in reading && readable !== reading) setReadable(reading);

@@ -1,25 +1,30 @@
 // Runs a draft's tests, and traces the one that the test panel shows.
 import { useMemo, useState } from "react";
 import type { Journey, Value } from "../../document";
-import type { Work } from "./drafts";
+import type { DraftContent } from "./drafts";
 import { withTrial } from "./trial";
-import { useTried } from "./tried";
+import { useTestRun } from "./tried";
 import { routeOf } from "./try-route";
-import { type BuilderPlace, updatePlace } from "./use-selection";
+import { type BuilderRoute, updateRoute } from "./use-selection";
 
-export function useTestPanel(place: BuilderPlace, { text, tests }: Work, value: Value, journey: Journey | undefined) {
+export function useTestPanel(
+  place: BuilderRoute,
+  { text, tests }: DraftContent,
+  value: Value,
+  journey: Journey | undefined,
+) {
   // If there are no tests, show a temporary test customer, who is saved once the user adds a step.
   const testing = place.try !== undefined;
   const [testStart, setTestStart] = useState(() => new Date());
   const trials = testing && tests.trim() === "" ? withTrial("", value, testStart) : tests;
-  const tried = useTried(place.workspace, text, trials);
+  const tried = useTestRun(place.workspace, text, trials);
   const results = tried?.response?.tests;
   const shownTest =
     place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];
   const route = useMemo(() => journey && routeOf(shownTest, journey), [shownTest, journey]);
   const toggleTesting = () => {
     setTestStart(new Date());
-    updatePlace({ try: testing ? undefined : 1 });
+    updateRoute({ try: testing ? undefined : 1 });
   };
   return { testing, toggleTesting, trials, tried, route };
 }

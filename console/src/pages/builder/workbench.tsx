@@ -1,7 +1,7 @@
 // The builder's layout: palette, canvas or code, and side panel. All of them are views of one text.
 import { Suspense, lazy, useRef, useState } from "react";
-import { go } from "../../routing";
-import { at as placeIn, read } from "../../document";
+import { navigate } from "../../routing";
+import { locateOffset, parseJourney } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
 import { useTitledJourney } from "../../api/signals/signal-titles";
@@ -11,30 +11,30 @@ import type { OpenedDraft } from "./drafts";
 import { type Form, FormContext } from "./forms/context";
 import { SidePanel } from "./forms/panel";
 import { Palette } from "./palette";
-import { Saved } from "./saved";
+import { SaveStatus } from "./saved";
 import { usePageShortcuts } from "./shortcuts";
 import { Toolbar } from "./toolbar";
-import { useAct } from "./use-act";
+import { useApplyEdit } from "./use-act";
 import { useDraft } from "./use-draft";
-import { useKnown, useTakenIds } from "./use-known";
+import { useWorkspaceVocabulary, useTakenIds } from "./use-known";
 import { useProblems } from "./use-problems";
 import { usePublication } from "./use-publication";
-import { type BuilderPlace, updatePlace, useSelection } from "./use-selection";
+import { type BuilderRoute, updateRoute, useSelection } from "./use-selection";
 import { useTestPanel } from "./use-test-panel";
 import { useView } from "./use-view";
 
-const notices = () => import("./notices");
-const ProblemList = lazy(async () => ({ default: (await notices()).ProblemList }));
-const Published = lazy(async () => ({ default: (await notices()).Published }));
-const TemplateOffer = lazy(async () => ({ default: (await notices()).TemplateOffer }));
-const Conflict = lazy(() => import("./conflict"));
-const Publish = lazy(() => import("./publish"));
+const loadNotices = () => import("./notices");
+const ProblemList = lazy(async () => ({ default: (await loadNotices()).ProblemList }));
+const PublishedNotice = lazy(async () => ({ default: (await loadNotices()).PublishedNotice }));
+const TemplateOffer = lazy(async () => ({ default: (await loadNotices()).TemplateOffer }));
+const ConflictDialog = lazy(() => import("./conflict"));
+const PublishDialog = lazy(() => import("./publish"));
 const Shortcuts = lazy(async () => ({ default: (await import("./shortcuts-dialog")).Shortcuts }));
 const Starters = lazy(() => import("./starters/gallery"));
-const Try = lazy(() => import("./try"));
+const TestPanel = lazy(() => import("./try"));
 
 interface WorkbenchProps {
-  place: BuilderPlace;
+  place: BuilderRoute;
   session: string;
   opened: OpenedDraft;
   /** Starts again from the server's copy of a draft. */
@@ -43,9 +43,9 @@ interface WorkbenchProps {
 
 /** Keeps an open side panel on the stage or transition under the cursor. */
 function followCursor(text: string, offset: number, selection: ReturnType<typeof useSelection>) {
-  const now = read(text);
+  const now = parseJourney(text);
   if (!("journey" in now) || !selection.panelOpen) return;
-  const here = placeIn(now.journey, offset);
+  const here = locateOffset(now.journey, offset);
   selection.select(here && { stage: here.stage.name, way: here.way?.number });
 }
 
@@ -67,12 +67,12 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
     { when: name !== undefined, every: 15_000 },
   );
 
-  const known = useKnown(workspace, journey, value);
+  const known = useWorkspaceVocabulary(workspace, journey, value);
   const takenIds = useTakenIds(workspace, isNew && dialog !== "publish", autosave.name);
   const problems = useProblems(workspace, source.shown, takenIds?.includes(journey?.name ?? "") ?? false);
   const selection = useSelection(place.at, journey, editor, panel);
   const { stage, way, select } = selection;
-  const act = useAct(editor, selection, setTests, publishedStages);
+  const act = useApplyEdit(editor, selection, setTests, publishedStages);
   const { view, showView, showProblem, nextProblem } = useView(
     editor,
     selection,
@@ -132,26 +132,26 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           journey && !source.unreadable && problems.errors === 0 && isChanged ? () => setDialog("publish") : undefined
         }
       >
-        <Saved
+        <SaveStatus
           autosave={autosave}
           reload={startOver}
-          discarded={() => (isNew ? go({ page: "journeys" }) : startOver())}
+          discarded={() => (isNew ? navigate({ page: "journeys" }) : startOver())}
         />
       </Toolbar>
       <Suspense>
-        {publication.response && <Published response={publication.response} close={publication.dismiss} />}
+        {publication.response && <PublishedNotice response={publication.response} close={publication.dismiss} />}
         {place.template !== undefined && journey && (
           <TemplateOffer
             template={place.template}
             target={stage ?? journey.stages[0]}
             act={act}
-            close={() => updatePlace({ template: undefined })}
+            close={() => updateRoute({ template: undefined })}
           />
         )}
       </Suspense>
       {autosave.state.is === "conflict" && (
         <Suspense>
-          <Conflict mine={work} theirs={autosave.state.theirs} take={startOver} overwrite={autosave.overwrite} />
+          <ConflictDialog mine={work} theirs={autosave.state.theirs} take={startOver} overwrite={autosave.overwrite} />
         </Suspense>
       )}
       <div className={style.columns}>
@@ -201,7 +201,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           </div>
           {place.try !== undefined && journey && (
             <Suspense>
-              <Try
+              <TestPanel
                 workspace={workspace}
                 journey={journey}
                 value={value}
@@ -210,8 +210,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
                 tried={tried}
                 change={setTests}
                 at={place.try}
-                show={(at) => updatePlace({ try: at })}
-                close={() => updatePlace({ try: undefined })}
+                show={(at) => updateRoute({ try: at })}
+                close={() => updateRoute({ try: undefined })}
               />
             </Suspense>
           )}
@@ -225,7 +225,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
       <Suspense>{dialog === "shortcuts" && <Shortcuts close={() => setDialog(undefined)} />}</Suspense>
       {dialog === "publish" && journey && (
         <Suspense>
-          <Publish
+          <PublishDialog
             workspace={workspace}
             journey={journey}
             work={work}

@@ -1,53 +1,53 @@
 // The cluster page: problems with advice first, then nodes, shards and layout changes.
 import { useState } from "react";
-import { go, type WorkspaceRoute } from "../../routing";
+import { navigate, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
-  Decision,
+  ConfirmDialog,
   Dialog,
   Icon,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
   ErrorBox,
-  useWho,
-  Waiting,
+  useActorFields,
+  LoadingSkeleton,
 } from "../../components";
-import { list, many, number } from "../../format/numbers";
-import { clockSeconds, since, span } from "../../format/times";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
+import { clockSeconds, formatElapsed, formatDuration } from "../../format/times";
 import {
   type Change,
-  change,
+  callWrite,
   ChangeState,
   Cluster,
   type ClusterStatus,
   ControlKind,
-  isIn,
+  isClusterMember,
   nodeName,
   NodeState,
   type NodeStatus,
-  problemsOf,
+  clusterProblems,
   refreshAll,
   useRead,
-  wellOf,
+  describeHealthyCluster,
 } from "../../api";
 import style from "./cluster.module.css";
-import { type Deed, deedsFor, deedWords, PlanChange } from "./plan";
-import { OneShard, Shards } from "./shards";
+import { type NodeOperation, availableOperations, operationLabel, PlanChange } from "./plan";
+import { ShardDetails, Shards } from "./shards";
 import { RepairTime } from "./repair-time";
 import { Upgrade } from "./upgrade";
 
 function Problems({ status }: { status: ClusterStatus }) {
-  const problems = problemsOf(status);
+  const problems = clusterProblems(status);
   if (problems.length === 0) {
     return (
       <p className={style.well}>
-        <Icon name="check" /> {wellOf(status)}.
+        <Icon name="check" /> {describeHealthyCluster(status)}.
       </p>
     );
   }
@@ -87,13 +87,13 @@ const controls = {
   },
 } as const;
 
-function Control({ id, deed, close }: { id: string; deed: keyof typeof controls; close: () => void }) {
-  const who = useWho({ optional: true });
+function ControlDialog({ id, deed, close }: { id: string; deed: keyof typeof controls; close: () => void }) {
+  const who = useActorFields({ optional: true });
   const { kind, verb, done, does } = controls[deed];
   const act = () =>
-    change(Cluster.method.control, { id, kind, actor: who.actor(), reason: who.reason }).finally(refreshAll);
+    callWrite(Cluster.method.control, { id, kind, actor: who.actor(), reason: who.reason }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`${verb} the change`}
       verb={`${verb} change`}
       danger={deed === "cancel"}
@@ -104,44 +104,44 @@ function Control({ id, deed, close }: { id: string; deed: keyof typeof controls;
     >
       <p>{does}</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function wishWords(status: ClusterStatus, { wishes }: Change): string {
+function describeRequestedChange(status: ClusterStatus, { wishes }: Change): string {
   const words = wishes.map(({ wish }) =>
     wish.case === undefined
       ? ""
-      : `${deedWords(wish.case === "removeUnused" ? "remove" : wish.case)} ${nodeName(status, wish.value)}`,
+      : `${operationLabel(wish.case === "removeUnused" ? "remove" : wish.case)} ${nodeName(status, wish.value)}`,
   );
   return words.length === 0 ? "Balance the cluster" : words.join(", ");
 }
 
-function UnderWay({ status, now }: { status: ClusterStatus; now: Change }) {
+function ChangeInProgress({ status, now }: { status: ClusterStatus; now: Change }) {
   const [deed, setDeed] = useState<keyof typeof controls>();
   const paused = now.state === ChangeState.PAUSED;
-  const what = wishWords(status, now);
+  const what = describeRequestedChange(status, now);
   const by = [now.actor, now.reason].filter((text) => text !== "").join(": ");
   if (now.state !== ChangeState.RUNNING && !paused) {
     return (
-      <Quiet>
-        Last change: {what}, {now.state === ChangeState.DONE ? "done" : "cancelled"} {since(now.endedAt)} ago
+      <MutedText>
+        Last change: {what}, {now.state === ChangeState.DONE ? "done" : "cancelled"} {formatElapsed(now.endedAt)} ago
         {by !== "" && ` (${by})`}
-      </Quiet>
+      </MutedText>
     );
   }
   return (
-    <Panel title={`${what}${paused ? ", paused" : ""}`} beside={<Quiet>{by}</Quiet>}>
+    <Panel title={`${what}${paused ? ", paused" : ""}`} beside={<MutedText>{by}</MutedText>}>
       <div className={style.change}>
         <div>
-          {number(now.moved)} of {many(now.moves, "move")}
+          {formatNumber(now.moved)} of {pluralise(now.moves, "move")}
           <progress max={Math.max(1, now.moves)} value={now.moved} aria-label="Completed moves" />
         </div>
         {now.note && <p>{now.note}</p>}
         <ul className={style.steps}>
           {now.steps.map((step) => (
             <li key={step.shard}>
-              Shard {step.shard}: {step.step}, for {since(step.since)}
+              Shard {step.shard}: {step.step}, for {formatElapsed(step.since)}
               {step.why && `. ${step.why}`}
             </li>
           ))}
@@ -155,7 +155,7 @@ function UnderWay({ status, now }: { status: ClusterStatus; now: Change }) {
           </Button>
         </div>
       </div>
-      {deed && <Control id={now.id} deed={deed} close={() => setDeed(undefined)} />}
+      {deed && <ControlDialog id={now.id} deed={deed} close={() => setDeed(undefined)} />}
     </Panel>
   );
 }
@@ -177,7 +177,7 @@ function NodeTag({ node: { info, reachable, unreachableSince, cutOff, diskStalle
   if (!reachable) {
     return (
       <Tag tone="bad" icon="warning">
-        not responding{unreachableSince > 0n && ` for ${since(unreachableSince)}`}
+        not responding{unreachableSince > 0n && ` for ${formatElapsed(unreachableSince)}`}
       </Tag>
     );
   }
@@ -189,14 +189,14 @@ function NodeTag({ node: { info, reachable, unreachableSince, cutOff, diskStalle
   );
 }
 
-function clock(status: ClusterStatus, { info, clockOffsetUs, reachable }: NodeStatus) {
+function clockOffset(status: ClusterStatus, { info, clockOffsetUs, reachable }: NodeStatus) {
   if (!reachable) return null;
-  if (info?.id === status.node) return <Quiet>this node</Quiet>;
-  return `${clockOffsetUs < 0n ? "−" : "+"}${span(Math.abs(Number(clockOffsetUs)) / 1e6, 1)}`;
+  if (info?.id === status.node) return <MutedText>this node</MutedText>;
+  return `${clockOffsetUs < 0n ? "−" : "+"}${formatDuration(Math.abs(Number(clockOffsetUs)) / 1e6, 1)}`;
 }
 
-function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, node: bigint) => void }) {
-  const nodes = status.nodes.filter(isIn);
+function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: NodeOperation, node: bigint) => void }) {
+  const nodes = status.nodes.filter(isClusterMember);
   const zone: Column<NodeStatus> = { key: "zone", title: "Zone", render: ({ info }) => info?.zone };
   const columns: Column<NodeStatus>[] = [
     {
@@ -205,15 +205,15 @@ function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, nod
       main: true,
       render: ({ info }) => (
         <span>
-          {info?.name} <Quiet>{String(info?.id)}</Quiet>
+          {info?.name} <MutedText>{String(info?.id)}</MutedText>
         </span>
       ),
     },
     ...(nodes.some(({ info }) => info?.zone) ? [zone] : []),
     { key: "state", title: "Status", render: (node) => <NodeTag node={node} /> },
-    { key: "owns", title: "Shards owned", number: true, render: ({ owns }) => number(owns) },
-    { key: "replicas", title: "Replicas", number: true, render: ({ replicas }) => number(replicas) },
-    { key: "clock", title: "Clock offset", number: true, render: (node) => clock(status, node) },
+    { key: "owns", title: "Shards owned", number: true, render: ({ owns }) => formatNumber(owns) },
+    { key: "replicas", title: "Replicas", number: true, render: ({ replicas }) => formatNumber(replicas) },
+    { key: "clock", title: "Clock offset", number: true, render: (node) => clockOffset(status, node) },
     { key: "level", title: "Supports level", number: true, render: ({ maxFeatureLevel }) => maxFeatureLevel || "–" },
     { key: "address", title: "gRPC", render: ({ info }) => <code>{info?.grpc}</code> },
     {
@@ -223,9 +223,9 @@ function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, nod
       render: (node) =>
         nodes.length > 1 && (
           <span className={style.buttons}>
-            {deedsFor(node).map((deed) => (
+            {availableOperations(node).map((deed) => (
               <Button needs="cluster.change" key={deed} small onClick={() => plan(deed, node.info?.id ?? 0n)}>
-                {deedWords(deed)}…
+                {operationLabel(deed)}…
               </Button>
             ))}
           </span>
@@ -239,7 +239,7 @@ function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, nod
   );
 }
 
-function Compare({ status, close }: { status: ClusterStatus; close: () => void }) {
+function CompareReplicasDialog({ status, close }: { status: ClusterStatus; close: () => void }) {
   const read = useRead(Cluster.method.verify, {}, { every: false });
   const verdict = read.data;
   const differ = verdict?.shards.filter((shard) => !shard.equal) ?? [];
@@ -249,7 +249,7 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
         {!verdict && !read.error && (
           <>
             <p>Hashing the state of each replica…</p>
-            <Waiting lines={2} />
+            <LoadingSkeleton lines={2} />
           </>
         )}
         {!verdict && read.error && <ErrorBox error={read.error} again={read.again} />}
@@ -258,14 +258,14 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
             <p className={style.well} role="status">
               <Icon name={verdict.equal ? "check" : "warning"} />
               {verdict.equal
-                ? `All replicas of ${many(verdict.shards.length, "shard")} are equal.`
-                : `${many(differ.length, "shard")} could not be verified.`}
+                ? `All replicas of ${pluralise(verdict.shards.length, "shard")} are equal.`
+                : `${pluralise(differ.length, "shard")} could not be verified.`}
             </p>
             <ul className={style.verdicts}>
               {differ.map((shard) => (
                 <li key={shard.shard}>
                   <b>Shard {shard.shard}</b>:{" "}
-                  {list(
+                  {formatList(
                     shard.replicas.map(
                       ({ node, hash, why }) => `${nodeName(status, node)} ${hash === "" ? why : hash.slice(0, 8)}`,
                     ),
@@ -273,7 +273,7 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
                 </li>
               ))}
             </ul>
-            <Quiet>Each replica computed a hash of its state at the same position.</Quiet>
+            <MutedText>Each replica computed a hash of its state at the same position.</MutedText>
           </>
         )}
       </div>
@@ -283,11 +283,11 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
 
 export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, { page: "cluster" }> }) {
   const read = useRead(Cluster.method.getStatus, {});
-  const [plan, setPlan] = useState<{ deed: Deed; node?: bigint }>();
+  const [plan, setPlan] = useState<{ deed: NodeOperation; node?: bigint }>();
   const [comparing, setComparing] = useState(false);
   const status = read.data;
   const shard = status?.shards.find((one) => one.shard === place.shard);
-  const choose = (next: number | undefined) => go({ ...place, shard: next }, true);
+  const choose = (next: number | undefined) => navigate({ ...place, shard: next }, true);
   return (
     <Page
       title="Cluster"
@@ -300,7 +300,7 @@ export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, 
         status && (
           <>
             <RepairTime status={status} />
-            {status.nodes.filter(isIn).length > 1 && (
+            {status.nodes.filter(isClusterMember).length > 1 && (
               <Button needs="cluster.change" onClick={() => setPlan({ deed: "balance" })}>
                 Plan a change…
               </Button>
@@ -312,21 +312,21 @@ export default function ClusterPage({ place }: { place: Extract<WorkspaceRoute, 
         )
       }
     >
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {(seen) => (
           <>
             <Problems status={seen} />
             <Upgrade status={seen} />
-            {seen.change && seen.change.id !== "" && <UnderWay status={seen} now={seen.change} />}
+            {seen.change && seen.change.id !== "" && <ChangeInProgress status={seen} now={seen.change} />}
             <Nodes status={seen} plan={(deed, node) => setPlan({ deed, node })} />
             <Shards status={seen} chosen={place.shard} choose={choose} />
-            {shard && <OneShard status={seen} shard={shard} close={() => choose(undefined)} />}
-            <AsCommand>sojourn cluster status</AsCommand>
+            {shard && <ShardDetails status={seen} shard={shard} close={() => choose(undefined)} />}
+            <CliEquivalent>sojourn cluster status</CliEquivalent>
             {plan && <PlanChange {...plan} status={seen} close={() => setPlan(undefined)} />}
-            {comparing && <Compare status={seen} close={() => setComparing(false)} />}
+            {comparing && <CompareReplicasDialog status={seen} close={() => setComparing(false)} />}
           </>
         )}
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

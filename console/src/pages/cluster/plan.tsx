@@ -1,12 +1,12 @@
 // Previews a change to the cluster's layout, and applies it on confirmation.
 import { useState } from "react";
-import { Choice, Decision, SelectField, Shown, useWho } from "../../components";
-import { list, many, number } from "../../format/numbers";
+import { ChoiceGroup, ConfirmDialog, SelectField, ReadResult, useActorFields } from "../../components";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import {
-  change,
+  callWrite,
   Cluster,
   type ClusterStatus,
-  isIn,
+  isClusterMember,
   nodeName,
   NodeState,
   type NodeStatus,
@@ -16,31 +16,33 @@ import {
 } from "../../api";
 import style from "./cluster.module.css";
 
-export const deeds = ["balance", "drain", "activate", "remove"] as const;
-export type Deed = (typeof deeds)[number];
+export const nodeOperations = ["balance", "drain", "activate", "remove"] as const;
+export type NodeOperation = (typeof nodeOperations)[number];
 
-const words: Record<Deed, { verb: string; does: string }> = {
+const operationTexts: Record<NodeOperation, { verb: string; does: string }> = {
   balance: { verb: "Balance", does: "Spreads replicas and owners evenly over the nodes." },
   drain: { verb: "Drain", does: "Moves all replicas off the node. It keeps serving requests." },
   activate: { verb: "Activate", does: "Lets the node hold replicas again." },
   remove: { verb: "Remove", does: "Removes a node that is gone or empty. Its ID can’t be reused." },
 };
 
-export const deedWords = (deed: Deed) => words[deed].verb;
+export const operationLabel = (deed: NodeOperation) => operationTexts[deed].verb;
 
 /** The operations available for a node in its current state. */
-export function deedsFor(node: NodeStatus): Deed[] {
+export function availableOperations(node: NodeStatus): NodeOperation[] {
   if (node.info?.state === NodeState.DRAINING) return node.replicas === 0 ? ["activate", "remove"] : ["activate"];
   return node.reachable ? ["drain"] : ["remove", "drain"];
 }
 
 // `removeUnused` refuses a running node that still holds replicas. Such a node must be drained first.
-const cases = { drain: "drain", activate: "activate", remove: "removeUnused" } as const;
-const wishOf = (deed: Deed, node: bigint) => (deed === "balance" ? [] : [{ wish: { case: cases[deed], value: node } }]);
+const requestCases = { drain: "drain", activate: "activate", remove: "removeUnused" } as const;
+const requestedChanges = (deed: NodeOperation, node: bigint) =>
+  deed === "balance" ? [] : [{ wish: { case: requestCases[deed], value: node } }];
 
-const step = (from: number, to: number) => (to === from ? number(from) : `${number(from)} → ${number(to)}`);
+const formatCountChange = (from: number, to: number) =>
+  to === from ? formatNumber(from) : `${formatNumber(from)} → ${formatNumber(to)}`;
 
-function Loads({ status, plan }: { status: ClusterStatus; plan: PlanResponse }) {
+function NodeLoads({ status, plan }: { status: ClusterStatus; plan: PlanResponse }) {
   return (
     <table className={style.loads}>
       <thead>
@@ -56,8 +58,8 @@ function Loads({ status, plan }: { status: ClusterStatus; plan: PlanResponse }) 
           return (
             <tr key={String(node)}>
               <th scope="row">{nodeName(status, node)}</th>
-              <td>{step(owns, after?.owns ?? 0)}</td>
-              <td>{step(replicas, after?.replicas ?? 0)}</td>
+              <td>{formatCountChange(owns, after?.owns ?? 0)}</td>
+              <td>{formatCountChange(replicas, after?.replicas ?? 0)}</td>
             </tr>
           );
         })}
@@ -68,28 +70,28 @@ function Loads({ status, plan }: { status: ClusterStatus; plan: PlanResponse }) 
 
 interface PlanProps {
   status: ClusterStatus;
-  deed: Deed;
+  deed: NodeOperation;
   node?: bigint;
   close: () => void;
 }
 
 export function PlanChange({ status, deed: first, node: wanted, close }: PlanProps) {
-  const nodes = status.nodes.filter(isIn);
+  const nodes = status.nodes.filter(isClusterMember);
   const [deed, setDeed] = useState(first);
   const [node, setNode] = useState(wanted ?? nodes[0]?.info?.id ?? 0n);
-  const who = useWho();
-  const wishes = wishOf(deed, node);
+  const who = useActorFields();
+  const wishes = requestedChanges(deed, node);
   const plan = useRead(Cluster.method.plan, { wishes }, { every: false });
-  const verb = deed === "balance" ? "Balance the cluster" : `${words[deed].verb} ${nodeName(status, node)}`;
+  const verb = deed === "balance" ? "Balance the cluster" : `${operationTexts[deed].verb} ${nodeName(status, node)}`;
   const nothing = plan.data?.layout === 0n;
   // Pin the layout version, so that the server refuses the change if the previewed plan is out of date.
   const [layout] = useState(status.layout);
   const act = () =>
-    change(Cluster.method.apply, { wishes, actor: who.actor(), reason: who.reason, expectedLayout: layout }).finally(
+    callWrite(Cluster.method.apply, { wishes, actor: who.actor(), reason: who.reason, expectedLayout: layout }).finally(
       refreshAll,
     );
   return (
-    <Decision
+    <ConfirmDialog
       title={wanted === undefined ? "Plan a change" : verb}
       verb={verb}
       danger={deed === "remove"}
@@ -101,10 +103,10 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
     >
       {wanted === undefined && (
         <>
-          <Choice
+          <ChoiceGroup
             label="Change"
             value={deed}
-            options={deeds.map((one) => [one, words[one].verb] as const)}
+            options={nodeOperations.map((one) => [one, operationTexts[one].verb] as const)}
             choose={setDeed}
           />
           {deed !== "balance" && (
@@ -118,8 +120,8 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
           )}
         </>
       )}
-      <p>{words[deed].does}</p>
-      <Shown read={plan}>
+      <p>{operationTexts[deed].does}</p>
+      <ReadResult read={plan}>
         {(would) => (
           <>
             <p>
@@ -128,7 +130,7 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
                   ? "Nothing to do: the cluster is already in this state."
                   : would.moves.length === 0
                     ? "No replica moves."
-                    : `${many(would.moves.length, "shard moves", "shards move")}, one at a time.`}
+                    : `${pluralise(would.moves.length, "shard moves", "shards move")}, one at a time.`}
               </b>
             </p>
             {would.notes.map((note) => (
@@ -136,16 +138,16 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
                 {note}
               </p>
             ))}
-            {!nothing && <Loads status={status} plan={would} />}
+            {!nothing && <NodeLoads status={status} plan={would} />}
             {would.moves.length > 0 && (
               <details>
                 <summary>Show moves</summary>
                 <ol className={style.moves}>
                   {would.moves.map(({ shard, add, remove }) => (
                     <li key={shard}>
-                      Shard {shard}: {add.length > 0 && `to ${list(add.map((id) => nodeName(status, id)))}`}
+                      Shard {shard}: {add.length > 0 && `to ${formatList(add.map((id) => nodeName(status, id)))}`}
                       {add.length > 0 && remove.length > 0 && ", "}
-                      {remove.length > 0 && `off ${list(remove.map((id) => nodeName(status, id)))}`}
+                      {remove.length > 0 && `off ${formatList(remove.map((id) => nodeName(status, id)))}`}
                       {add.length + remove.length === 0 && "new owner"}
                     </li>
                   ))}
@@ -154,8 +156,8 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
             )}
           </>
         )}
-      </Shown>
+      </ReadResult>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

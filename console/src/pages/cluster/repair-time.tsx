@@ -1,8 +1,8 @@
 // Repairs shards that a wrong clock has left in the future.
 import { useState } from "react";
-import { Button, Decision } from "../../components";
-import { exact } from "../../format/times";
-import { change, Cluster, type ClusterStatus, refreshAll } from "../../api";
+import { Button, ConfirmDialog } from "../../components";
+import { formatExactTime } from "../../format/times";
+import { callWrite, Cluster, type ClusterStatus, refreshAll } from "../../api";
 
 export function RepairTime({ status }: { status: ClusterStatus }) {
   const [asking, setAsking] = useState(false);
@@ -14,19 +14,20 @@ export function RepairTime({ status }: { status: ClusterStatus }) {
         </Button>
       )}
       {asking && (
-        <Decision
+        <ConfirmDialog
           title="Repair the shards’ time?"
           verb="Repair time"
           danger
           close={() => setAsking(false)}
-          act={() => change(Cluster.method.repairTime, {}).finally(refreshAll)}
+          act={() => callWrite(Cluster.method.repairTime, {}).finally(refreshAll)}
           done="Repair started"
         >
           <p>
-            The cluster’s time is <strong>{exact(status.at)}</strong>. If that’s wrong, correct the clocks first.
+            The cluster’s time is <strong>{formatExactTime(status.at)}</strong>. If that’s wrong, correct the clocks
+            first.
           </p>
           <p>Delays that started in the future will start again now. Timers that have already fired aren’t undone.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </>
   );

@@ -1,25 +1,33 @@
 // The shard placement grid: a row per node and a column per shard. It is one tab stop, navigated with the arrow keys.
 import { type KeyboardEvent, useState } from "react";
-import { Button, Decision, Panel, Quiet, Tag, type Tone, useWho } from "../../components";
-import { many, number } from "../../format/numbers";
-import { change, Cluster, type ClusterStatus, isIn, nodeName, refreshAll, type ShardStatus } from "../../api";
+import { Button, ConfirmDialog, Panel, MutedText, Tag, type Tone, useActorFields } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
+import {
+  callWrite,
+  Cluster,
+  type ClusterStatus,
+  isClusterMember,
+  nodeName,
+  refreshAll,
+  type ShardStatus,
+} from "../../api";
 import style from "./cluster.module.css";
 
 /** A replica that is this many entries behind its owner is still copying. */
-const farBehind = 1_000n;
+const LAG_THRESHOLD = 1_000n;
 
-type Look = "owner" | "replica" | "behind" | "closed" | "none";
+type ReplicaDisplayState = "owner" | "replica" | "behind" | "closed" | "none";
 
-function lookOf(shard: ShardStatus, node: bigint): Look {
+function replicaDisplayState(shard: ShardStatus, node: bigint): ReplicaDisplayState {
   const replica = shard.replicas.find((one) => one.node === node);
   if (shard.owner === node) return "owner";
   if (replica?.role === "closed") return "closed";
   const applied = shard.replicas.find((one) => one.node === shard.owner)?.applied ?? 0n;
-  if (shard.learners.includes(node) || (replica && applied - replica.applied > farBehind)) return "behind";
+  if (shard.learners.includes(node) || (replica && applied - replica.applied > LAG_THRESHOLD)) return "behind";
   return shard.voters.includes(node) || replica ? "replica" : "none";
 }
 
-const looks: Record<Look, { words: string; tone: Tone }> = {
+const stateStyles: Record<ReplicaDisplayState, { words: string; tone: Tone }> = {
   owner: { words: "owner", tone: "accent" },
   replica: { words: "replica", tone: "quiet" },
   behind: { words: "catching up", tone: "warn" },
@@ -27,17 +35,19 @@ const looks: Record<Look, { words: string; tone: Tone }> = {
   none: { words: "none", tone: "quiet" },
 };
 
-const Dot = ({ look }: { look: Look }) => <span className={`${style.dot} ${look === "replica" ? "" : style[look]}`} />;
+const Dot = ({ look }: { look: ReplicaDisplayState }) => (
+  <span className={`${style.dot} ${look === "replica" ? "" : style[look]}`} />
+);
 
-const steps: Record<string, [row: number, column: number]> = {
+const arrowKeyOffsets: Record<string, [row: number, column: number]> = {
   ArrowLeft: [0, -1],
   ArrowRight: [0, 1],
   ArrowUp: [-1, 0],
   ArrowDown: [1, 0],
 };
 
-function walk(event: KeyboardEvent<HTMLTableElement>) {
-  const step = steps[event.key];
+function moveFocus(event: KeyboardEvent<HTMLTableElement>) {
+  const step = arrowKeyOffsets[event.key];
   const cell = (event.target as HTMLElement).closest("td");
   const row = cell?.parentElement;
   if (!step || !cell || !(row instanceof HTMLTableRowElement)) return;
@@ -54,19 +64,20 @@ interface ShardsProps {
 }
 
 export function Shards({ status, chosen, choose }: ShardsProps) {
-  const nodes = status.nodes.filter(isIn);
+  const nodes = status.nodes.filter(isClusterMember);
   const stop = chosen ?? status.shards[0]?.shard;
-  const firstNode = (shard: ShardStatus) => nodes.find(({ info }) => lookOf(shard, info?.id ?? 0n) !== "none");
+  const firstNode = (shard: ShardStatus) =>
+    nodes.find(({ info }) => replicaDisplayState(shard, info?.id ?? 0n) !== "none");
   return (
     <Panel
       title="Shards"
-      beside={<Quiet>{many(status.shards.length, "shard")}; select one to see its replicas</Quiet>}
+      beside={<MutedText>{pluralise(status.shards.length, "shard")}; select one to see its replicas</MutedText>}
       flush
     >
       <div className={style.map}>
         {/* The table only handles key events that bubble up from its buttons. */}
         {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions */}
-        <table onKeyDown={walk}>
+        <table onKeyDown={moveFocus}>
           <thead>
             <tr>
               <th scope="col">Node</th>
@@ -82,8 +93,8 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
               <tr key={String(node.info?.id)}>
                 <th scope="row">{node.info?.name}</th>
                 {status.shards.map((shard) => {
-                  const look = lookOf(shard, node.info?.id ?? 0n);
-                  const words = `Shard ${shard.shard}, ${node.info?.name}: ${looks[look].words}`;
+                  const look = replicaDisplayState(shard, node.info?.id ?? 0n);
+                  const words = `Shard ${shard.shard}, ${node.info?.name}: ${stateStyles[look].words}`;
                   return (
                     <td key={shard.shard}>
                       {look !== "none" && (
@@ -108,7 +119,7 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
         <div className={style.key} aria-hidden="true">
           {(["owner", "replica", "behind", "closed"] as const).map((look) => (
             <span key={look}>
-              <Dot look={look} /> {looks[look].words}
+              <Dot look={look} /> {stateStyles[look].words}
             </span>
           ))}
         </div>
@@ -124,12 +135,12 @@ interface TransferProps {
   close: () => void;
 }
 
-function Transfer({ status, shard, to, close }: TransferProps) {
-  const who = useWho({ why: false });
+function TransferDialog({ status, shard, to, close }: TransferProps) {
+  const who = useActorFields({ why: false });
   const name = nodeName(status, to);
-  const act = () => change(Cluster.method.transfer, { shard, to, actor: who.actor() }).finally(refreshAll);
+  const act = () => callWrite(Cluster.method.transfer, { shard, to, actor: who.actor() }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Transfer shard ${shard} to ${name}`}
       verb={`Transfer to ${name}`}
       needs={who.needs}
@@ -139,11 +150,19 @@ function Transfer({ status, shard, to, close }: TransferProps) {
     >
       <p>{name} becomes the owner of this shard. Signals are delayed by a few milliseconds.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function OneShard({ status, shard, close }: { status: ClusterStatus; shard: ShardStatus; close: () => void }) {
+export function ShardDetails({
+  status,
+  shard,
+  close,
+}: {
+  status: ClusterStatus;
+  shard: ShardStatus;
+  close: () => void;
+}) {
   const [to, setTo] = useState<bigint>();
   const ids = [...new Set([...shard.voters, ...shard.learners, ...shard.replicas.map((replica) => replica.node)])];
   return (
@@ -158,16 +177,16 @@ export function OneShard({ status, shard, close }: { status: ClusterStatus; shar
       <ul className={style.replicas}>
         {ids.map((id) => {
           const replica = shard.replicas.find((one) => one.node === id);
-          const look = lookOf(shard, id);
+          const look = replicaDisplayState(shard, id);
           return (
             <li key={String(id)}>
               <b>{nodeName(status, id)}</b>
-              <Tag tone={looks[look].tone}>{looks[look].words}</Tag>
-              <Quiet>
+              <Tag tone={stateStyles[look].tone}>{stateStyles[look].words}</Tag>
+              <MutedText>
                 {replica
-                  ? `applied ${number(replica.applied)} of ${number(replica.last)}${replica.why ? `. ${replica.why}` : ""}`
+                  ? `applied ${formatNumber(replica.applied)} of ${formatNumber(replica.last)}${replica.why ? `. ${replica.why}` : ""}`
                   : "not responding"}
-              </Quiet>
+              </MutedText>
               {look === "replica" && shard.voters.includes(id) && (
                 <Button needs="cluster.change" small onClick={() => setTo(id)}>
                   Make owner…
@@ -177,7 +196,9 @@ export function OneShard({ status, shard, close }: { status: ClusterStatus; shar
           );
         })}
       </ul>
-      {to !== undefined && <Transfer status={status} shard={shard.shard} to={to} close={() => setTo(undefined)} />}
+      {to !== undefined && (
+        <TransferDialog status={status} shard={shard.shard} to={to} close={() => setTo(undefined)} />
+      )}
     </Panel>
   );
 }

@@ -1,20 +1,20 @@
 // A rolling upgrade that has not been finished.
 import { useState } from "react";
-import { Button, Command, Decision, Panel, useWho } from "../../components";
-import { list } from "../../format/numbers";
-import { change, Cluster, type ClusterStatus, refreshAll, upgradeOf } from "../../api";
+import { Button, CopyableCommand, ConfirmDialog, Panel, useActorFields } from "../../components";
+import { formatList } from "../../format/numbers";
+import { callWrite, Cluster, type ClusterStatus, refreshAll, pendingUpgrade } from "../../api";
 import style from "./cluster.module.css";
 
-function Finish({ level, close }: { level: number; close: () => void }) {
-  const who = useWho({ why: false });
+function FinishUpgradeDialog({ level, close }: { level: number; close: () => void }) {
+  const who = useActorFields({ why: false });
   return (
-    <Decision
+    <ConfirmDialog
       title="Finish the upgrade?"
       verb={`Raise to feature level ${level}`}
       danger
       needs={who.needs}
       close={close}
-      act={() => change(Cluster.method.finishUpgrade, { actor: who.actor() }).finally(refreshAll)}
+      act={() => callWrite(Cluster.method.finishUpgrade, { actor: who.actor() }).finally(refreshAll)}
       done="Upgrade finished"
     >
       <p>
@@ -22,13 +22,13 @@ function Finish({ level, close }: { level: number; close: () => void }) {
         longer roll back.
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function Upgrade({ status }: { status: ClusterStatus }) {
   const [finishing, setFinishing] = useState(false);
-  const upgrade = upgradeOf(status);
+  const upgrade = pendingUpgrade(status);
   if (!upgrade) return null;
   const { level, behind } = upgrade;
   return (
@@ -46,11 +46,11 @@ export function Upgrade({ status }: { status: ClusterStatus }) {
         <p>
           The cluster runs at feature level {status.featureLevel}. Features of level {level} stay off, and nodes can be
           rolled back, until you finish the upgrade.
-          {behind.length > 0 && ` First upgrade ${list(behind)}.`}
+          {behind.length > 0 && ` First upgrade ${formatList(behind)}.`}
         </p>
-        <Command>sojourn cluster upgrade --finish</Command>
+        <CopyableCommand>sojourn cluster upgrade --finish</CopyableCommand>
       </div>
-      {finishing && <Finish level={level} close={() => setFinishing(false)} />}
+      {finishing && <FinishUpgradeDialog level={level} close={() => setFinishing(false)} />}
     </Panel>
   );
 }

@@ -1,7 +1,7 @@
 // The columns of the customer list, and the user's choice of attributes to show.
 import { useState } from "react";
 import { Link } from "../../routing";
-import { type Column, Quiet, Tag, Time } from "../../components";
+import { type Column, MutedText, Tag, Time } from "../../components";
 import { titleOf } from "../../format/states";
 import type { CustomerSummary } from "../../api";
 import style from "./customers.module.css";
@@ -9,9 +9,9 @@ import style from "./customers.module.css";
 function Consent({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
   if (consent?.phoneOnly) return <Tag tone="warn">No texts</Tag>;
   if (unsubscribed || consent?.unsubscribedAt !== undefined) return <Tag tone="warn">Unsubscribed</Tag>;
-  if (!consent) return <Quiet>Unknown</Quiet>;
+  if (!consent) return <MutedText>Unknown</MutedText>;
   if (consent.blocks.length > 0) return <Tag tone="bad">Suppressed</Tag>;
-  return consent.resubscribedAt === undefined ? <Quiet>No opt-out</Quiet> : <Tag tone="good">Resubscribed</Tag>;
+  return consent.resubscribedAt === undefined ? <MutedText>No opt-out</MutedText> : <Tag tone="good">Resubscribed</Tag>;
 }
 
 interface Options {
@@ -28,7 +28,7 @@ export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Colu
       <span className={style.cell}>
         {Object.entries(customer.matches).map(([name, value]) => (
           <span key={name}>
-            <Quiet>{titleOf(name)}</Quiet> {value}
+            <MutedText>{titleOf(name)}</MutedText> {value}
           </span>
         ))}
       </span>
@@ -53,21 +53,21 @@ export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Colu
       title: titleOf(name),
       render: (customer) => (
         <span className={style.cell}>
-          {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <Quiet>–</Quiet>}
+          {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <MutedText>–</MutedText>}
         </span>
       ),
     })),
     {
       key: "journeys",
       title: "In journeys",
-      render: ({ journeys }) => journeys.map(journeyTitle).join(", ") || <Quiet>–</Quiet>,
+      render: ({ journeys }) => journeys.map(journeyTitle).join(", ") || <MutedText>–</MutedText>,
     },
     { key: "consent", title: "Consent", render: (customer) => <Consent customer={customer} /> },
     {
       key: "activity",
       title: "Last activity",
       render: ({ lastActivityAt, lastOwnActivityAt: at = lastActivityAt }) =>
-        at === undefined ? <Quiet>–</Quiet> : <Time at={at} />,
+        at === undefined ? <MutedText>–</MutedText> : <Time at={at} />,
     },
     ...(isSearch ? [matches] : []),
   ];

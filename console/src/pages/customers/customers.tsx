@@ -1,23 +1,23 @@
 // All customers, a page at a time, with a search over identifiers and attributes.
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   buttonClass,
-  Empty,
+  EmptyState,
   Menu,
   Page,
   Pager,
   Panel,
-  Quiet,
+  MutedText,
   SearchField,
-  Shown,
+  ReadResult,
   Table,
   usePager,
 } from "../../components";
-import { many, number, percent } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { titleOf } from "../../format/states";
-import { call, Customers, type CustomerSummary, useAnswer, useSettled } from "../../api";
+import { call, Customers, type CustomerSummary, useApiQuery, useDebounced } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { columnsOf, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
@@ -26,7 +26,7 @@ const pageSize = 50;
 /** The server searches for about a second per request. After this many, the user decides whether to continue. */
 const requestsPerPage = 10;
 
-const keyOf = ({ identifiers: [key] }: CustomerSummary) => `${key?.value} ${key?.name}`;
+const customerKey = ({ identifiers: [key] }: CustomerSummary) => `${key?.value} ${key?.name}`;
 
 async function readPage(workspace: string, search: string, from: string, signal: AbortSignal) {
   const customers: CustomerSummary[] = [];
@@ -40,7 +40,7 @@ async function readPage(workspace: string, search: string, from: string, signal:
   }
   // The server's order is arbitrary, so only a complete list can be sorted.
   if (from === "" && pageToken === "")
-    customers.sort((a, b) => keyOf(a).localeCompare(keyOf(b), undefined, { numeric: true }));
+    customers.sort((a, b) => customerKey(a).localeCompare(customerKey(b), undefined, { numeric: true }));
   return { customers, from, search, next: pageToken, progress };
 }
 
@@ -51,30 +51,30 @@ async function readCount(workspace: string, search: string, signal: AbortSignal)
     { workspace, search, countOnly: true },
     signal,
   );
-  if (nextPageToken === "") return many(count, "customer");
-  if (count < 1000n) return count === 0n ? null : `At least ${many(count, "customer")}`;
-  return `About ${many(Number((Number(count) / progress).toPrecision(2)), "customer")}`;
+  if (nextPageToken === "") return pluralise(count, "customer");
+  if (count < 1000n) return count === 0n ? null : `At least ${pluralise(count, "customer")}`;
+  return `About ${pluralise(Number((Number(count) / progress).toPrecision(2)), "customer")}`;
 }
 
-type Place = Extract<WorkspaceRoute, { page: "customers" }>;
+type CustomersRoute = Extract<WorkspaceRoute, { page: "customers" }>;
 
-function CustomerList({ place }: { place: Place }) {
+function CustomerList({ place }: { place: CustomersRoute }) {
   const { workspace, search: typed = "" } = place;
-  const search = useSettled(typed.trim(), 250);
+  const search = useDebounced(typed.trim(), 250);
   const pager = usePager(search);
   const from = pager.token;
-  const read = useAnswer(
+  const read = useApiQuery(
     ["customers", workspace, search, from],
     (signal) => readPage(workspace, search, from, signal),
     { every: false, keep: 2 },
   );
   const current = read.data?.search === search ? read.data : undefined;
   const isOnlyPage = current?.from === "" && current.next === "";
-  const counted = useAnswer(["customer count", workspace, search], (signal) => readCount(workspace, search, signal), {
+  const counted = useApiQuery(["customer count", workspace, search], (signal) => readCount(workspace, search, signal), {
     every: false,
     when: current !== undefined && !isOnlyPage,
   });
-  const total = isOnlyPage ? many(current.customers.length, "customer") : counted.data;
+  const total = isOnlyPage ? pluralise(current.customers.length, "customer") : counted.data;
   const titles = useTitles(workspace);
   const [attributes, toggle] = useChosenAttributes(workspace);
   const seen = read.data?.customers.flatMap((customer) => Object.keys(customer.attributes)) ?? [];
@@ -99,9 +99,9 @@ function CustomerList({ place }: { place: Place }) {
         <SearchField
           label="Search customers"
           value={typed}
-          set={(next) => go({ ...place, search: next || undefined }, true)}
+          set={(next) => navigate({ ...place, search: next || undefined }, true)}
         />
-        <Quiet>By name, identifier or any attribute. To search one field, type city=Paris.</Quiet>
+        <MutedText>By name, identifier or any attribute. To search one field, type city=Paris.</MutedText>
         {offered.length > 0 && (
           <Menu
             label="Columns"
@@ -117,7 +117,7 @@ function CustomerList({ place }: { place: Place }) {
         )}
       </div>
       <Panel flush>
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {({ customers, next, progress, ...page }) => {
             const isUnfinished = next !== "" && customers.length < pageSize;
             if (page.from === "" && next === "" && customers.length === 0)
@@ -125,7 +125,9 @@ function CustomerList({ place }: { place: Place }) {
             const columns = columnsOf({ attributes, journeyTitle: titles.journey, isSearch: page.search !== "" });
             return (
               <>
-                {customers.length > 0 && <Table caption="Customers" columns={columns} rows={customers} keyOf={keyOf} />}
+                {customers.length > 0 && (
+                  <Table caption="Customers" columns={columns} rows={customers} keyOf={customerKey} />
+                )}
                 <Pager
                   pager={pager}
                   next={next}
@@ -133,26 +135,28 @@ function CustomerList({ place }: { place: Place }) {
                   nextLabel={isUnfinished ? "Keep searching" : "Next"}
                 >
                   {isUnfinished
-                    ? `Page ${number(pager.page)} · ${percent(Math.floor(progress * 100), 100)} of customers searched so far`
+                    ? `Page ${formatNumber(pager.page)} · ${formatPercent(Math.floor(progress * 100), 100)} of customers searched so far`
                     : page.from !== "" && next === ""
-                      ? `Page ${number(pager.page)} · End of the list`
+                      ? `Page ${formatNumber(pager.page)} · End of the list`
                       : undefined}
                 </Pager>
               </>
             );
           }}
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>{`sojourn customer list${search === "" ? "" : ` -- ${quoted(search)}`}`}</AsCommand>
+      <CliEquivalent>{`sojourn customer list${search === "" ? "" : ` -- ${shellQuote(search)}`}`}</CliEquivalent>
     </Page>
   );
 }
 
 function NoCustomers({ isSearch }: { isSearch: boolean }) {
   if (isSearch)
-    return <Empty title="No matching customers">Every word must appear in an identifier or an attribute.</Empty>;
+    return (
+      <EmptyState title="No matching customers">Every word must appear in an identifier or an attribute.</EmptyState>
+    );
   return (
-    <Empty
+    <EmptyState
       title="No customers yet"
       icon="customers"
       action={
@@ -162,10 +166,10 @@ function NoCustomers({ isSearch }: { isSearch: boolean }) {
       }
     >
       Customers appear here when you import them, or when a signal starts a journey or sets an attribute for them.
-    </Empty>
+    </EmptyState>
   );
 }
 
-export default function CustomersPage({ place }: { place: Place }) {
+export default function CustomersPage({ place }: { place: CustomersRoute }) {
   return <CustomerList key={place.workspace} place={place} />;
 }

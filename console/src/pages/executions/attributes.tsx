@@ -1,14 +1,23 @@
 // A customer's attributes. An edit is sent as a signal, so it shows in the timeline and can trigger transitions.
 import { useState } from "react";
 import type { Identifier } from "../../routing";
-import { Button, Decision, IconButton, Panel, Quiet, SelectField, TextField, useBatch } from "../../components";
-import { Failed, refusal } from "../../format/api-error";
+import {
+  Button,
+  ConfirmDialog,
+  IconButton,
+  Panel,
+  MutedText,
+  SelectField,
+  TextField,
+  useBatch,
+} from "../../components";
+import { OperationError, localRefusal } from "../../format/api-error";
 import { FIRST_NAME, FULL_NAME, LAST_NAME } from "../../format/person";
 import { titleOf } from "../../format/states";
-import { when } from "../../format/times";
+import { formatRelativeTime } from "../../format/times";
 import {
   attributeEdit,
-  change,
+  callWrite,
   type FactInfo,
   type GetCustomerResponse,
   refreshAll,
@@ -17,7 +26,7 @@ import {
   type Value,
   valueText,
 } from "../../api";
-import { sourceOf } from "../../api/executions/timeline";
+import { attributeSource } from "../../api/executions/timeline";
 import style from "./attributes.module.css";
 
 const types = { text: "Text", number: "Number", boolean: "True or false", json: "JSON", none: "Not set" } as const;
@@ -46,18 +55,23 @@ function toJson(type: ValueType, text: string): string | undefined {
   }
 }
 
-interface Owner {
+interface CustomerRef {
   workspace: string;
   customer: Identifier;
 }
 
-interface Editing {
+interface EditedAttribute {
   /** Absent for a new attribute. */
   name?: string;
   value?: Value;
 }
 
-function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editing & { close: () => void }) {
+function EditAttribute({
+  workspace,
+  customer,
+  close,
+  ...initial
+}: CustomerRef & EditedAttribute & { close: () => void }) {
   const [name, setName] = useState(initial.name ?? "");
   const [type, setType] = useState(typeOf(initial.value));
   const [text, setText] = useState(initial.value && initial.value.kind.case !== "null" ? valueText(initial.value) : "");
@@ -66,12 +80,12 @@ function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editi
   const attributes = `{${JSON.stringify(name.trim())}:${json}}`;
   const { act } = useBatch([{ item: attributes, key: attributes, label: name }], async (item, id) => {
     const signal = { ...attributeEdit, id, identifiers: [customer], attributes: new TextEncoder().encode(item) };
-    const { receipt } = await change(Signals.method.send, { workspace, signal });
+    const { receipt } = await callWrite(Signals.method.send, { workspace, signal });
     if (receipt && receipt.notes.length > 0)
-      throw new Failed(refusal("The attribute was not saved", receipt.notes.join(" ")));
+      throw new OperationError(localRefusal("The attribute was not saved", receipt.notes.join(" ")));
   });
   return (
-    <Decision
+    <ConfirmDialog
       title={initial.name === undefined ? "Add attribute" : `Edit ${initial.name}`}
       verb="Save attribute"
       ready={json !== undefined && !reserved}
@@ -116,13 +130,13 @@ function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editi
           onChange={({ target }) => setText(target.value)}
         />
       )}
-      <Quiet>Journeys see the new value immediately. A later signal with this attribute overwrites it.</Quiet>
-    </Decision>
+      <MutedText>Journeys see the new value immediately. A later signal with this attribute overwrites it.</MutedText>
+    </ConfirmDialog>
   );
 }
 
 /** The customer's name, or nothing if no attribute holds it. */
-export function nameOf(attributes: Record<string, FactInfo>): string {
+export function customerName(attributes: Record<string, FactInfo>): string {
   const text = (pattern: RegExp) =>
     Object.entries(attributes).flatMap(([name, { value }]) =>
       pattern.test(name) && value?.kind.case === "string" ? value.kind.value.trim() || [] : [],
@@ -135,13 +149,13 @@ const firstAttributes = 10;
 
 const labelOf = (name: string) => titleOf(name).replaceAll(/\b(id|crm|url)\b/gi, (word) => word.toUpperCase());
 
-interface Props extends Owner {
+interface Props extends CustomerRef {
   record: GetCustomerResponse;
   entries: readonly TimelineEntry[];
 }
 
 export function Attributes({ record: { identifiers, attributes }, entries, ...owner }: Props) {
-  const [editing, setEditing] = useState<Editing>();
+  const [editing, setEditing] = useState<EditedAttribute>();
   const [showsAll, setShowsAll] = useState(false);
   const rows = Object.entries(attributes)
     .filter(([name]) => !isConsentAttribute(name))
@@ -168,13 +182,13 @@ export function Attributes({ record: { identifiers, attributes }, entries, ...ow
             </div>
           ))}
         {shown.map(([name, { value, occurred }]) => {
-          const source = sourceOf(entries, name, occurred);
+          const source = attributeSource(entries, name, occurred);
           return (
             <div key={name}>
               <dt title={name}>{labelOf(name)}</dt>
               <dd>
-                <span title={`Set ${when(occurred)}${source === undefined ? "" : ` by ${source}`}`}>
-                  {value?.kind.case === "null" ? <Quiet>Not set</Quiet> : valueText(value)}
+                <span title={`Set ${formatRelativeTime(occurred)}${source === undefined ? "" : ` by ${source}`}`}>
+                  {value?.kind.case === "null" ? <MutedText>Not set</MutedText> : valueText(value)}
                 </span>
                 <IconButton
                   needs="signals.send"

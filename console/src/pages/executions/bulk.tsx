@@ -1,34 +1,34 @@
 // Starts a batch on every record that matches the filter, after a dry run.
 import { useMemo, useState } from "react";
-import { type Filter, go, usePermissions } from "../../routing";
-import { Journeys, requestOf, useRead } from "../../api";
+import { type Filter, navigate, usePermissions } from "../../routing";
+import { Journeys, toApiFilter, useRead } from "../../api";
 import {
   Batches,
   type BatchStage,
   defaultRate,
   type Operation,
-  operationNeeds,
+  operationPermissions,
   type PreviewBatchResponse,
   startBatch,
 } from "../../api/executions/batches";
 import { useJourneys } from "../../api/journeys/journey";
 import { type Titles, useTitles } from "../../api/journeys/titles";
 import {
-  Check,
+  Checkbox,
   type Column,
-  Decision,
+  ConfirmDialog,
   Notice,
   SelectField,
-  Shown,
+  ReadResult,
   Table,
   TextArea,
   TextField,
-  useWho,
+  useActorFields,
 } from "../../components";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { newId } from "../../format/ids";
-import { many, number } from "../../format/numbers";
-import { span } from "../../format/times";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
 
 const operations = {
   hold: { label: "Pause", verb: "Pause", hint: "Signals, deadlines and unsent messages wait until you resume." },
@@ -39,12 +39,12 @@ const operations = {
   skip: { label: "Skip failed actions", verb: "Skip", hint: "Includes records that have exited." },
   signal: { label: "Send a signal", verb: "Signal", hint: "Each customer receives it once, in all their journeys." },
 } as const;
-type Kind = keyof typeof operations;
+type OperationKind = keyof typeof operations;
 
 const stageColumns = (titles: Titles): Column<BatchStage>[] => [
   { key: "journey", title: "Journey", render: (row) => titles.journey(row.journey) },
   { key: "stage", title: "Stage", render: (row) => titles.stage(row.journey, row.stage) },
-  { key: "count", title: "Records", number: true, render: (row) => number(row.count) },
+  { key: "count", title: "Records", number: true, render: (row) => formatNumber(row.count) },
 ];
 
 function DryRun({ workspace, preview, rate }: { workspace: string; preview: PreviewBatchResponse; rate: number }) {
@@ -60,9 +60,9 @@ function DryRun({ workspace, preview, rate }: { workspace: string; preview: Prev
       <p role="status">
         <b>
           Dry run: {atLeast || missingShards.length > 0 ? "at least " : ""}
-          {many(count, "record")}.
+          {pluralise(count, "record")}.
         </b>{" "}
-        {seconds > 1 && `The batch will take about ${span(seconds)}. `}
+        {seconds > 1 && `The batch will take about ${formatDuration(seconds)}. `}
         Customers who enter later are not included.
       </p>
       <Table caption="Records by stage" columns={columns} rows={stages} keyOf={(r) => `${r.journey} ${r.stage}`} />
@@ -84,10 +84,10 @@ function useStages(workspace: string, filter: Filter, preview: PreviewBatchRespo
 
 export function BulkDialog({ workspace, filter, close }: { workspace: string; filter: Filter; close: () => void }) {
   const can = usePermissions();
-  const who = useWho();
+  const who = useActorFields();
   // Relative periods are fixed now, so that the batch has the same filter as its dry run.
-  const [{ id, selected }] = useState(() => ({ id: newId(), selected: requestOf(filter) }));
-  const [kind, setKind] = useState<Kind>("hold");
+  const [{ id, selected }] = useState(() => ({ id: newId(), selected: toApiFilter(filter) }));
+  const [kind, setKind] = useState<OperationKind>("hold");
   const [to, setTo] = useState("");
   const [type, setType] = useState("");
   const [data, setData] = useState("");
@@ -107,14 +107,14 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
   const start = async () => {
     const by = { id, actor: who.actor(), reason: who.reason };
     const started = await startBatch({ ...request, ...by, operation: { operation: operation() }, rate });
-    go({ page: "batches", number: started });
+    navigate({ page: "batches", number: started });
   };
   const count = dryRun.data?.count;
-  const kinds = (Object.keys(operations) as Kind[]).filter((one) => operationNeeds(one).every(can));
+  const kinds = (Object.keys(operations) as OperationKind[]).filter((one) => operationPermissions(one).every(can));
   return (
-    <Decision
+    <ConfirmDialog
       title="Change all matching records"
-      verb={`${operations[kind].verb} ${count === undefined ? "records" : many(count, "record")}`}
+      verb={`${operations[kind].verb} ${count === undefined ? "records" : pluralise(count, "record")}`}
       danger={kind === "stop" || kind === "skip"}
       ready={count !== undefined && count > 0n}
       needs={[
@@ -127,7 +127,11 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
       act={start}
       done="Batch started"
     >
-      <SelectField label="Operation" hint={operations[kind].hint} {...bind(kind, (next) => setKind(next as Kind))}>
+      <SelectField
+        label="Operation"
+        hint={operations[kind].hint}
+        {...bindInput(kind, (next) => setKind(next as OperationKind))}
+      >
         {kinds.map((one) => (
           <option key={one} value={one}>
             {operations[one].label}
@@ -138,7 +142,7 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
         <SelectField
           label="Next stage"
           error={several ? "These records are in several journeys. Filter by one journey first." : undefined}
-          {...bind(to, setTo)}
+          {...bindInput(to, setTo)}
         >
           <option value="">Choose a stage</option>
           {stages.map((stage) => (
@@ -150,23 +154,28 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
       )}
       {kind === "signal" && (
         <>
-          <TextField label="Signal type" placeholder="offer.extended" spellCheck={false} {...bind(type, setType)} />
-          <TextArea label="Data (optional)" hint="A JSON object." rows={2} {...bind(data, setData)} />
+          <TextField
+            label="Signal type"
+            placeholder="offer.extended"
+            spellCheck={false}
+            {...bindInput(type, setType)}
+          />
+          <TextArea label="Data (optional)" hint="A JSON object." rows={2} {...bindInput(data, setData)} />
         </>
       )}
       {kind === "retry" && (
-        <Check
+        <Checkbox
           label="Use new idempotency keys"
           hint="Receivers treat the actions as new requests, even if they processed the first ones."
           checked={newKey}
           onChange={(event) => setNewKey(event.target.checked)}
         />
       )}
-      <Shown read={dryRun} lines={3}>
+      <ReadResult read={dryRun} lines={3}>
         {(preview) => <DryRun workspace={workspace} preview={preview} rate={rate ?? defaultRate} />}
-      </Shown>
-      <TextField label="Records per second" inputMode="numeric" {...bind(rateText, setRateText)} />
+      </ReadResult>
+      <TextField label="Records per second" inputMode="numeric" {...bindInput(rateText, setRateText)} />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

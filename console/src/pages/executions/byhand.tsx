@@ -1,15 +1,15 @@
 // Dialogs for manual operations on one or more executions.
 import { type ReactNode, useState } from "react";
 import type { Journey } from "../../document";
-import { change, type Execution, Executions, type FailedInfo, refreshAll, Status } from "../../api";
-import { Check, Decision, useBatch, useWho } from "../../components";
-import { list, many } from "../../format/numbers";
-import { placeWords } from "../../document/place-words";
+import { callWrite, type Execution, Executions, type FailedInfo, refreshAll, Status } from "../../api";
+import { Checkbox, ConfirmDialog, useBatch, useActorFields } from "../../components";
+import { formatList, pluralise } from "../../format/numbers";
+import { describePlace } from "../../document/place-words";
 import style from "./executions.module.css";
 import { actionName } from "../../api/executions/actions";
-import { titles } from "../../api/executions/why";
+import { stageTitleLookup } from "../../api/executions/why";
 
-export type Deed = "move" | "hold" | "resume" | "stop" | "clear";
+export type ManualOperation = "move" | "hold" | "resume" | "stop" | "clear";
 
 interface Props {
   workspace: string;
@@ -29,7 +29,7 @@ function useCommands(executions: readonly Execution[], run: (execution: Executio
 }
 
 /** The fields common to all commands: the execution, the stage visit that the user saw, the actor and the reason. */
-const commandOf = (workspace: string, execution: Execution, id: string, actor: string, reason: string) => ({
+const commonCommandFields = (workspace: string, execution: Execution, id: string, actor: string, reason: string) => ({
   execution: { workspace, id: execution.id },
   id,
   actor,
@@ -37,43 +37,43 @@ const commandOf = (workspace: string, execution: Execution, id: string, actor: s
   expectedVisit: execution.visit,
 });
 
-const whom = (executions: readonly Execution[]) => {
+const describeTargets = (executions: readonly Execution[]) => {
   const [first] = executions;
-  return executions.length === 1 && first ? customerText(first) : many(executions.length, "record");
+  return executions.length === 1 && first ? customerText(first) : pluralise(executions.length, "record");
 };
 
-function follows(journey: Journey | undefined, to: string): ReactNode {
+function describeMoveEffects(journey: Journey | undefined, to: string): ReactNode {
   const stage = journey?.stages.find((one) => one.name === to);
   if (!stage) return null;
   if (stage.end !== undefined) return `This ends the journey as ${stage.end.replaceAll("_", " ")}.`;
   const ways = stage.ways.filter((way) => !way.stays).map((way) => way.text);
   return ways.length === 0
     ? "This stage has no transitions."
-    : `Then waits for: ${list(ways.slice(0, 3), "or")}${ways.length > 3 ? " …" : ""}.`;
+    : `Then waits for: ${formatList(ways.slice(0, 3), "or")}${ways.length > 3 ? " …" : ""}.`;
 }
 
-function Move({ workspace, executions, journey, close }: Props) {
-  const who = useWho();
+function MoveDialog({ workspace, executions, journey, close }: Props) {
+  const who = useActorFields();
   const [to, setTo] = useState("");
   const [runActions, setRunActions] = useState(true);
-  const title = titles(journey);
+  const title = stageTitleLookup(journey);
   const here = new Set(executions.map((execution) => execution.stage));
   const stages = (journey?.stages ?? []).filter((stage) => here.size > 1 || !here.has(stage.name));
   const { act, results } = useCommands(executions, (execution, id) =>
-    change(Executions.method.override, {
-      command: commandOf(workspace, execution, id, who.actor(), who.reason),
+    callWrite(Executions.method.override, {
+      command: commonCommandFields(workspace, execution, id, who.actor(), who.reason),
       to,
       runActions,
     }),
   );
   return (
-    <Decision
-      title={`Move ${whom(executions)}`}
+    <ConfirmDialog
+      title={`Move ${describeTargets(executions)}`}
       verb={to === "" ? "Move" : `Move to ${title(to)}`}
       needs={[...who.needs, ...(to === "" ? ["a stage"] : [])]}
       close={close}
       act={act}
-      done={`${whom(executions)} moved to ${title(to)}`}
+      done={`${describeTargets(executions)} moved to ${title(to)}`}
     >
       {who.fields}
       <fieldset className={style.stages}>
@@ -92,19 +92,19 @@ function Move({ workspace, executions, journey, close }: Props) {
           </label>
         ))}
       </fieldset>
-      <Check
+      <Checkbox
         label="Run exit and entry actions"
         hint="Sends emails and webhooks as a normal transition would."
         checked={runActions}
         onChange={(event) => setRunActions(event.target.checked)}
       />
-      <p className={style.follows}>{follows(journey, to)}</p>
+      <p className={style.follows}>{describeMoveEffects(journey, to)}</p>
       {results}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-const simple = {
+const simpleOperations = {
   hold: {
     verb: "Pause",
     one: "Pause record",
@@ -135,46 +135,52 @@ const simple = {
   },
 } as const;
 
-function Simple({ deed, workspace, executions, close }: Props & { deed: keyof typeof simple }) {
-  const who = useWho();
-  const { verb, one, done, text, danger } = simple[deed];
+function SimpleOperationDialog({
+  deed,
+  workspace,
+  executions,
+  close,
+}: Props & { deed: keyof typeof simpleOperations }) {
+  const who = useActorFields();
+  const { verb, one, done, text, danger } = simpleOperations[deed];
   const { act, results } = useCommands(executions, (execution, id) => {
-    const command = commandOf(workspace, execution, id, who.actor(), who.reason);
-    if (deed === "stop") return change(Executions.method.stop, { command });
-    return change(Executions.method[deed === "clear" ? "clearIncident" : deed], command);
+    const command = commonCommandFields(workspace, execution, id, who.actor(), who.reason);
+    if (deed === "stop") return callWrite(Executions.method.stop, { command });
+    return callWrite(Executions.method[deed === "clear" ? "clearIncident" : deed], command);
   });
   return (
-    <Decision
-      title={`${verb} ${whom(executions)}`}
-      verb={executions.length === 1 ? one : `${verb} ${whom(executions)}`}
+    <ConfirmDialog
+      title={`${verb} ${describeTargets(executions)}`}
+      verb={executions.length === 1 ? one : `${verb} ${describeTargets(executions)}`}
       danger={danger}
       needs={who.needs}
       close={close}
       act={act}
-      done={`${whom(executions)} ${done}`}
+      done={`${describeTargets(executions)} ${done}`}
     >
       <p>{text}</p>
       {who.fields}
       {results}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function ByHand({ deed, ...props }: Props & { deed: Deed }) {
-  return deed === "move" ? <Move {...props} /> : <Simple {...props} deed={deed} />;
+export function ManualOperationDialog({ deed, ...props }: Props & { deed: ManualOperation }) {
+  return deed === "move" ? <MoveDialog {...props} /> : <SimpleOperationDialog {...props} deed={deed} />;
 }
 
 /** The operations available for an execution in its current status. */
-export const deedsFor = (execution: Execution): Deed[] =>
+export const availableOperations = (execution: Execution): ManualOperation[] =>
   execution.status === Status.HELD
     ? ["resume", "move", "stop"]
     : execution.status === Status.ACTIVE
       ? ["move", "hold", "stop"]
       : [];
 
-export const deedNeeds = (deed: Deed) => (deed === "move" ? "executions.override" : "executions.act");
+export const operationPermission = (deed: ManualOperation) =>
+  deed === "move" ? "executions.override" : "executions.act";
 
-export const deedWords: Record<Deed, string> = {
+export const operationLabels: Record<ManualOperation, string> = {
   move: "Move…",
   hold: "Pause…",
   resume: "Resume…",
@@ -182,7 +188,7 @@ export const deedWords: Record<Deed, string> = {
   clear: "Clear incident…",
 };
 
-export function Settle({
+export function RetryOrSkipDialog({
   skip,
   workspace,
   execution,
@@ -190,7 +196,7 @@ export function Settle({
   journey,
   close,
 }: Omit<Props, "executions"> & { skip: boolean; execution: Execution; action: FailedInfo }) {
-  const who = useWho({ optional: !skip });
+  const who = useActorFields({ optional: !skip });
   const [newKey, setNewKey] = useState(false);
   const what = actionName(action.action);
   // An action that could not be rendered was never sent, so no receiver has seen its key.
@@ -198,14 +204,14 @@ export function Settle({
   const { act } = useCommands([execution], (_, id) => {
     // The request identifies the action by number, so it is valid even if the execution has since changed stage.
     const reason = who.reason || "retried from the console";
-    const command = { ...commandOf(workspace, execution, id, who.actor(), reason), expectedVisit: undefined };
+    const command = { ...commonCommandFields(workspace, execution, id, who.actor(), reason), expectedVisit: undefined };
     const request = { command, action: action.number };
     return skip
-      ? change(Executions.method.skipAction, request)
-      : change(Executions.method.retryAction, { ...request, newKey });
+      ? callWrite(Executions.method.skipAction, request)
+      : callWrite(Executions.method.retryAction, { ...request, newKey });
   });
   return (
-    <Decision
+    <ConfirmDialog
       title={`${skip ? "Skip" : "Retry"} ${what}`}
       verb={skip ? "Skip action" : "Retry action"}
       danger={skip}
@@ -215,19 +221,19 @@ export function Settle({
       done={skip ? "Action skipped" : "Action queued for retry"}
     >
       <p>
-        {placeWords(action.action?.place ?? "", titles(journey))}{" "}
-        {wasSent ? `failed after ${many(action.attempts, "attempt")}` : "could not be prepared"}: {action.error}
+        {describePlace(action.action?.place ?? "", stageTitleLookup(journey))}{" "}
+        {wasSent ? `failed after ${pluralise(action.attempts, "attempt")}` : "could not be prepared"}: {action.error}
       </p>
       {!skip && !wasSent && <p>A retry prepares it again with the customer’s current values.</p>}
       {who.fields}
       {!skip && wasSent && (
-        <Check
+        <Checkbox
           label="Use a new idempotency key"
           hint="The receiver treats it as a new request, even if it processed the first one."
           checked={newKey}
           onChange={(event) => setNewKey(event.target.checked)}
         />
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }

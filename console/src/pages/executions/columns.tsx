@@ -1,8 +1,8 @@
 import { Link } from "../../routing";
-import { type Column, Quiet, Time } from "../../components";
+import { type Column, MutedText, Time } from "../../components";
 import { titleOf } from "../../format/states";
-import { at as atTime, exact, since } from "../../format/times";
-import { dueOf, type Execution, isInside } from "../../api";
+import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
+import { nextDeadline, type Execution, isInProgress } from "../../api";
 import type { useJourneys } from "../../api/journeys/journey";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
@@ -43,7 +43,7 @@ export function recordColumns(
       render: (row) => (
         <span>
           {textOf({ name: row.journey, version: row.version })?.title ?? titleOf(row.journey)}{" "}
-          <Quiet>v{row.version}</Quiet>
+          <MutedText>v{row.version}</MutedText>
         </span>
       ),
     },
@@ -59,25 +59,25 @@ export function recordColumns(
       key: "here",
       title: "Time in stage",
       render: (row) =>
-        isInside(row) ? (
-          <span title={exact(row.enteredOccurred)}>{since(row.enteredOccurred)}</span>
+        isInProgress(row) ? (
+          <span title={formatExactTime(row.enteredOccurred)}>{formatElapsed(row.enteredOccurred)}</span>
         ) : (
-          <Quiet>
+          <MutedText>
             {row.endedAt !== undefined && (
               <>
                 exited <Time at={row.endedOccurred ?? row.endedAt} />
               </>
             )}
-          </Quiet>
+          </MutedText>
         ),
     },
     {
       key: "due",
       title: "Deadline",
       render: (row) => {
-        const due = dueOf(row);
-        return due === undefined || !isInside(row) ? null : (
-          <span title={exact(due)}>{atTime(due).replace(/^on /, "")}</span>
+        const due = nextDeadline(row);
+        return due === undefined || !isInProgress(row) ? null : (
+          <span title={formatExactTime(due)}>{formatTimePhrase(due).replace(/^on /, "")}</span>
         );
       },
     },

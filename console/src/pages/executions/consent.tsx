@@ -1,22 +1,27 @@
 // Whether a customer may be contacted: their own opt-out, and any of their addresses on the suppression list.
 import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
-import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
-import { change, type GetCustomerResponse, refreshAll } from "../../api";
+import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
+import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
 import { describeConsent, describeReason, Suppressions } from "../../api/messaging/suppressions";
 import style from "./executions.module.css";
 
-interface Owner {
+interface CustomerRef {
   workspace: string;
   customer: Identifier;
 }
 
-function SetConsent({ workspace, customer, subscribed, close }: Owner & { subscribed: boolean; close: () => void }) {
-  const who = useWho({ why: false });
+function SetConsent({
+  workspace,
+  customer,
+  subscribed,
+  close,
+}: CustomerRef & { subscribed: boolean; close: () => void }) {
+  const who = useActorFields({ why: false });
   const [confirmed, setConfirmed] = useState(false);
   const verb = subscribed ? "Resubscribe" : "Unsubscribe";
   return (
-    <Decision
+    <ConfirmDialog
       title={`${verb} ${customer.value}?`}
       verb={`${verb} customer`}
       danger={!subscribed}
@@ -24,7 +29,7 @@ function SetConsent({ workspace, customer, subscribed, close }: Owner & { subscr
       needs={who.needs}
       close={close}
       act={() =>
-        change(Suppressions.method.setConsent, { workspace, customer, subscribed, actor: who.actor() }).finally(
+        callWrite(Suppressions.method.setConsent, { workspace, customer, subscribed, actor: who.actor() }).finally(
           refreshAll,
         )
       }
@@ -36,18 +41,18 @@ function SetConsent({ workspace, customer, subscribed, close }: Owner & { subscr
           : "No more messages are sent to this customer, including those already waiting. Required messages, such as receipts, are still sent."}
       </p>
       {subscribed && (
-        <Check
+        <Checkbox
           label="The customer has asked to be contacted again"
           checked={confirmed}
           onChange={({ target }) => setConfirmed(target.checked)}
         />
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function Consent({ record: { consent, emailCheck }, ...owner }: Owner & { record: GetCustomerResponse }) {
+export function Consent({ record: { consent, emailCheck }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const [subscribing, setSubscribing] = useState<boolean>();
   const { label, tone, icon } = describeConsent(consent);
   const unsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
@@ -66,11 +71,11 @@ export function Consent({ record: { consent, emailCheck }, ...owner }: Owner & {
           <Tag tone={tone} icon={icon}>
             {label}
           </Tag>{" "}
-          {!consent && <Quiet>The server cannot confirm this right now. Opt-outs still apply.</Quiet>}
+          {!consent && <MutedText>The server cannot confirm this right now. Opt-outs still apply.</MutedText>}
           {since !== undefined && (
-            <Quiet>
+            <MutedText>
               <Time at={since} />
-            </Quiet>
+            </MutedText>
           )}
           {consent?.phoneOnly && (
             <div>
@@ -91,9 +96,9 @@ export function Consent({ record: { consent, emailCheck }, ...owner }: Owner & {
             <Tag tone="bad" icon="warning">
               {describeReason(reason).label}
             </Tag>{" "}
-            <Quiet>
+            <MutedText>
               <Time at={at} />
-            </Quiet>
+            </MutedText>
             <div>
               <Link to={{ page: "suppressions", search: address }}>{address} is on the suppression list</Link>
             </div>

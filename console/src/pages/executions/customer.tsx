@@ -1,14 +1,14 @@
 // A customer's page, covering all journeys and applications.
 import { useCallback, useMemo, useState } from "react";
-import { go, type Identifier, Link, type WorkspaceRoute } from "../../routing";
-import { Empty, Page, Panel, Quiet, Time, ErrorBox, Waiting } from "../../components";
-import { many } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../routing";
+import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
+import { pluralise } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
-import { type CustomerRun, getCustomer, refreshAll, statusWord, useAnswer, useWatch } from "../../api";
+import { type CustomerRun, getCustomer, refreshAll, statusWord, useApiQuery, useWatch } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";
-import { Attributes, nameOf } from "./attributes";
+import { Attributes, customerName } from "./attributes";
 import { Consent } from "./consent";
 import { Topics } from "./topics";
 import style from "./executions.module.css";
@@ -20,31 +20,37 @@ import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
 
 /** The most executions that are shown in full. */
-const open = 3;
+const MAX_EXPANDED_EXECUTIONS = 3;
 
-const textOf = ({ name, value }: Identifier) => `${name}=${value}`;
+const formatIdentifier = ({ name, value }: Identifier) => `${name}=${value}`;
 
 /** Sorts executions in progress before ended ones, and each group newest first. */
-const inOrder = (runs: readonly CustomerRun[]) =>
+const sortExecutions = (runs: readonly CustomerRun[]) =>
   runs.toSorted(
     (a, b) => Number(a.endedAt !== undefined) - Number(b.endedAt !== undefined) || (a.startedAt < b.startedAt ? 1 : -1),
   );
 
-function stateOf({ journey, endedAt, outcome, status }: CustomerRun): string {
+function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
   if (endedAt === undefined) return "In progress";
   // A broadcast's record ends as "sent" even if its email is then skipped.
   return broadcastOf(journey) === undefined ? titleOf(outcome || statusWord(status)) : "On the recipient list";
 }
 
-function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "customer" }>; customer: Identifier }) {
+function CustomerDetails({
+  place,
+  customer,
+}: {
+  place: Extract<WorkspaceRoute, { page: "customer" }>;
+  customer: Identifier;
+}) {
   const { workspace, kinds = "all" } = place;
-  const found = useAnswer(["customer", workspace, textOf(customer)], (signal) =>
+  const found = useApiQuery(["customer", workspace, formatIdentifier(customer)], (signal) =>
     getCustomer(workspace, customer, signal),
   );
   const known = found.data;
   const key = known?.identifiers[0] ?? customer;
   const read = useTimeline({ workspace, customer: { name: key.name, value: key.value } }, kinds, known !== undefined);
-  const executions = useMemo(() => inOrder(known?.runs ?? []), [known]);
+  const executions = useMemo(() => sortExecutions(known?.runs ?? []), [known]);
   const versions = useMemo(() => executions.map(({ journey, version }) => ({ name: journey, version })), [executions]);
   const textOfJourney = useJourneys(workspace, versions);
   const titleFor = ({ journey, version }: CustomerRun) =>
@@ -56,9 +62,9 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
   const journeys = executions.filter(({ journey }) => broadcastOf(journey) === undefined);
   const inside = journeys.filter((execution) => execution.endedAt === undefined);
   // If all journeys have ended, the latest is shown.
-  const full = inside.length > 0 ? inside.slice(0, open) : journeys.slice(0, 1);
+  const full = inside.length > 0 ? inside.slice(0, MAX_EXPANDED_EXECUTIONS) : journeys.slice(0, 1);
   const rest = executions.filter((execution) => !full.includes(execution));
-  const name = (known && nameOf(known.attributes)) || customer.value;
+  const name = (known && customerName(known.attributes)) || customer.value;
   // Each refresh clears the error for a moment, which must not close an open dialog.
   const [wasMissing, setWasMissing] = useState(false);
   if (found.error?.missing && !wasMissing) setWasMissing(true);
@@ -69,16 +75,16 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
           <ErrorBox error={found.error} again={found.again} />
         ) : wasMissing ? (
           <Panel>
-            <Empty
-              title={`Customer ${textOf(customer)} not found`}
+            <EmptyState
+              title={`Customer ${formatIdentifier(customer)} not found`}
               action={<Link to={{ page: "customers" }}>Search customers</Link>}
             >
               Customers are created by their first signal. Identifiers other than email are case-sensitive. Other
               records may still carry this identifier, and an export or erasure finds them.
-            </Empty>
+            </EmptyState>
           </Panel>
         ) : (
-          <Waiting lines={8} />
+          <LoadingSkeleton lines={8} />
         )}
         {wasMissing && <PersonalData workspace={workspace} customer={customer} linked={[]} />}
       </Page>
@@ -100,7 +106,7 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
           ))}
           {journeys.length === 0 && known.waitingEntries.length === 0 && (
             <Panel>
-              <Quiet>Not in a journey.</Quiet>
+              <MutedText>Not in a journey.</MutedText>
             </Panel>
           )}
           <Messages workspace={workspace} customer={key} />
@@ -110,14 +116,14 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
             read={read}
             versions={versions}
             kind={kinds}
-            choose={(kind) => go({ ...place, kinds: kind === "all" ? undefined : kind }, true)}
+            choose={(kind) => navigate({ ...place, kinds: kind === "all" ? undefined : kind }, true)}
             several
             only={(item) =>
               (place.source === undefined || item.source === place.source) &&
               (place.journey === undefined ||
                 item.entries.some(({ parts }) => parts.some(({ journey }) => journey === place.journey)))
             }
-            command={`sojourn execution timeline --customer ${quoted(textOf(key))}`}
+            command={`sojourn execution timeline --customer ${shellQuote(formatIdentifier(key))}`}
           />
         </div>
         <div className={style.cards}>
@@ -132,12 +138,12 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
                   <li key={run.execution}>
                     <Link to={{ page: "execution", id: run.execution }}>{titleFor(run)}</Link>
                     <small>
-                      {stateOf(run)} · <Time at={run.endedAt ?? run.startedAt} />
+                      {describeRunState(run)} · <Time at={run.endedAt ?? run.startedAt} />
                     </small>
                   </li>
                 ))}
               </ul>
-              {rest.length > 50 && <p>{many(rest.length - 50, "more")}</p>}
+              {rest.length > 50 && <p>{pluralise(rest.length - 50, "more")}</p>}
             </Panel>
           )}
           <PersonalData
@@ -152,5 +158,5 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
 }
 
 export default function CustomerPage({ place }: { place: Extract<WorkspaceRoute, { page: "customer" }> }) {
-  return <Known key={textOf(place.customer)} place={place} customer={place.customer} />;
+  return <CustomerDetails key={formatIdentifier(place.customer)} place={place} customer={place.customer} />;
 }

@@ -1,5 +1,5 @@
 import { useCallback, useMemo } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import { buttonClass, Page, Panel, Time, ErrorBox } from "../../components";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
@@ -17,7 +17,7 @@ interface Row {
   note?: bigint;
 }
 
-function Known({ execution }: { execution: Execution }) {
+function ExecutionValues({ execution }: { execution: Execution }) {
   const rows = (values: Execution["variables"]): Row[] =>
     Object.entries(values).map(([name, value]) => ({ name, value: valueText(value) }));
   const groups: [string, Row[]][] = [
@@ -121,10 +121,10 @@ export default function ExecutionPage({ place }: { place: Extract<WorkspaceRoute
           read={timeline}
           versions={versions}
           kind={kinds}
-          choose={(kind) => go({ ...place, kinds: kind === "all" ? undefined : kind }, true)}
+          choose={(kind) => navigate({ ...place, kinds: kind === "all" ? undefined : kind }, true)}
           command={`sojourn execution timeline ${id}`}
         />
-        {execution && <Known execution={execution} />}
+        {execution && <ExecutionValues execution={execution} />}
       </div>
     </Page>
   );

@@ -1,8 +1,8 @@
 // The record list's filter bar, and what the list shows when nothing matches.
 import { useMemo, useState } from "react";
 import { type Filter, type FilterKey, Link, type WorkspaceRoute, withoutValue, withValue } from "../../routing";
-import { Button, buttonClass, Chip, Empty, Menu } from "../../components";
-import { many } from "../../format/numbers";
+import { Button, buttonClass, Chip, EmptyState, Menu } from "../../components";
+import { pluralise } from "../../format/numbers";
 import { journeyTitle, titleOf } from "../../format/states";
 import { Journeys, statusLabel, statusWords, useCount, useRead } from "../../api";
 import { useAudienceOptions } from "../../api/audiences/audience-list";
@@ -20,7 +20,7 @@ const filterTitles: Partial<Record<FilterKey, string>> = {
 export const flagKeys: readonly FilterKey[] = ["incident", "overdue", "stalled"];
 
 /** The filter keys that the form offers, each with its possible values. */
-export function useOffers(workspace: string, filter: Filter) {
+export function useFilterOptions(workspace: string, filter: Filter) {
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys;
   const name = filter.journey?.length === 1 ? filter.journey[0] : undefined;
   const versions = useMemo(() => {
@@ -118,25 +118,25 @@ function Condition({ add, close }: { add: (text: string) => void; close: () => v
   );
 }
 
-export interface Part {
+export interface FilterChip {
   key: FilterKey;
   value: string;
   words: string;
 }
 
-export type ExecutionsPlace = Extract<WorkspaceRoute, { page: "executions" }>;
+export type ExecutionsRoute = Extract<WorkspaceRoute, { page: "executions" }>;
 
 export function Filters({
   place,
   chips,
   show,
 }: {
-  place: ExecutionsPlace;
-  chips: Part[];
+  place: ExecutionsRoute;
+  chips: FilterChip[];
   show: (filter: Filter) => void;
 }) {
   const { filter, workspace, rest = [] } = place;
-  const { offers } = useOffers(workspace, filter);
+  const { offers } = useFilterOptions(workspace, filter);
   const [writing, setWriting] = useState<"where" | "period">();
   const close = () => setWriting(undefined);
   const add = (key: FilterKey, value: string) => {
@@ -183,7 +183,7 @@ export function Filters({
 }
 
 /** Offers to remove one part of the filter, and shows how many records would match without it. */
-function Without({
+function RemoveFilterSuggestion({
   workspace,
   filter,
   chip,
@@ -191,7 +191,7 @@ function Without({
 }: {
   workspace: string;
   filter: Filter;
-  chip: Part;
+  chip: FilterChip;
   show: () => void;
 }) {
   const { data } = useCount(workspace, withoutValue(filter, chip.key, chip.value));
@@ -200,25 +200,25 @@ function Without({
       <Button small onClick={show}>
         Remove filter: {chip.words}
       </Button>
-      {data && <span>{many(data.count, "record")}</span>}
+      {data && <span>{pluralise(data.count, "record")}</span>}
     </li>
   );
 }
 
-export function Nothing({
+export function NoMatches({
   place,
   chips,
   show,
 }: {
-  place: ExecutionsPlace;
-  chips: Part[];
+  place: ExecutionsRoute;
+  chips: FilterChip[];
   show: (filter: Filter) => void;
 }) {
   const { workspace, filter } = place;
   const all = useCount(workspace, {}, { when: chips.length > 0 }).data;
   if (chips.length === 0) {
     return (
-      <Empty
+      <EmptyState
         icon="executions"
         title="No records yet"
         action={
@@ -228,16 +228,16 @@ export function Nothing({
         }
       >
         A record is created when a signal matches a journey’s entry trigger.
-      </Empty>
+      </EmptyState>
     );
   }
   return (
-    <Empty
-      title={all ? `0 of ${many(all.count, "record")}` : "No matching records"}
+    <EmptyState
+      title={all ? `0 of ${pluralise(all.count, "record")}` : "No matching records"}
       action={
         <ul className={style.without}>
           {chips.map((chip) => (
-            <Without
+            <RemoveFilterSuggestion
               key={`${chip.key} ${chip.value}`}
               workspace={workspace}
               filter={filter}
@@ -256,6 +256,6 @@ export function Nothing({
       }
     >
       No records match all of these filters.
-    </Empty>
+    </EmptyState>
   );
 }

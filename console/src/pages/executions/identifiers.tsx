@@ -1,15 +1,15 @@
 // A customer's identifiers, how each was linked, and those that belong to someone else.
 import { useState } from "react";
-import { go, type Identifier, Link } from "../../routing";
-import { Button, Decision, Panel, Tag, Time, useWho } from "../../components";
+import { navigate, type Identifier, Link } from "../../routing";
+import { Button, ConfirmDialog, Panel, Tag, Time, useActorFields } from "../../components";
 import { newId } from "../../format/ids";
-import { list } from "../../format/numbers";
-import { change, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
+import { formatList } from "../../format/numbers";
+import { callWrite, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
 import { identifierText, Linking, useIdentity } from "../../api/customers/linking";
 import style from "./executions.module.css";
-import { Merge } from "./merge";
+import { MergeDialog } from "./merge";
 
-function causeOf({ cause }: IdentifierLink): string {
+function describeLinkCause({ cause }: IdentifierLink): string {
   if (cause.case === "signal") return `by ${cause.value.type} from ${cause.value.source}`;
   if (cause.case === "manual") return `by ${cause.value.actor} (${cause.value.reason})`;
   return "by a backfill";
@@ -31,19 +31,19 @@ interface UnlinkProps {
   close: () => void;
 }
 
-function Unlink({ workspace, customer, link: { identifier }, links, close }: UnlinkProps) {
-  const who = useWho();
+function UnlinkDialog({ workspace, customer, link: { identifier }, links, close }: UnlinkProps) {
+  const who = useActorFields();
   const [id] = useState(newId);
   const text = identifierText(identifier);
   const others = dependents(links, text);
   const unlink = async () => {
-    await change(Linking.method.unlink, { workspace, identifier, id, actor: who.actor(), reason: who.reason });
+    await callWrite(Linking.method.unlink, { workspace, identifier, id, actor: who.actor(), reason: who.reason });
     // The URL may name the identifier that was just unlinked, so switch to one that the customer keeps.
-    go({ page: "customer", customer: { name: customer.name, value: customer.value } }, true);
+    navigate({ page: "customer", customer: { name: customer.name, value: customer.value } }, true);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Unlink ${text}?`}
       verb="Unlink identifier"
       danger
@@ -53,12 +53,12 @@ function Unlink({ workspace, customer, link: { identifier }, links, close }: Unl
       done={`${text} unlinked`}
     >
       <p>
-        It becomes a separate customer{others.length > 0 && `, together with ${list(others)}`}, and keeps its earlier
-        history and any opt-out. Journeys and attributes stay with {customer.value}. Signals will not link the two
-        again.
+        It becomes a separate customer{others.length > 0 && `, together with ${formatList(others)}`}, and keeps its
+        earlier history and any opt-out. Journeys and attributes stay with {customer.value}. Signals will not link the
+        two again.
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -103,7 +103,7 @@ export function Identifiers({ workspace, customer, record: { identifiers, links,
                 Unlink…
               </Button>
               <small>
-                Linked to {identifierText(link.through)} {causeOf(link)} · <Time at={link.at} />
+                Linked to {identifierText(link.through)} {describeLinkCause(link)} · <Time at={link.at} />
               </small>
             </li>
           );
@@ -144,10 +144,10 @@ export function Identifiers({ workspace, customer, record: { identifiers, links,
         ))}
       </ul>
       {merging !== undefined && (
-        <Merge workspace={workspace} into={customer} suggested={merging} close={() => setMerging(undefined)} />
+        <MergeDialog workspace={workspace} into={customer} suggested={merging} close={() => setMerging(undefined)} />
       )}
       {unlinking && (
-        <Unlink
+        <UnlinkDialog
           workspace={workspace}
           customer={customer}
           link={unlinking}

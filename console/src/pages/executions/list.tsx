@@ -1,35 +1,35 @@
 // The list of executions, with filters, sorting and bulk operations.
 import { useCallback, useMemo, useState } from "react";
-import { type Filter, filterKeys, go, Link, type Order } from "../../routing";
+import { type Filter, filterKeys, navigate, Link, type Order } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
   Explanation,
   Page,
   Panel,
   Picker,
-  Quiet,
+  MutedText,
   SaveTable,
-  Shown,
+  ReadResult,
   Table,
   Tag,
 } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
-import { many, number } from "../../format/numbers";
-import { quoted } from "../../format/shell";
-import { type Execution, isInside, listExecutions, useAnswer, useCount } from "../../api";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
+import { type Execution, isInProgress, listExecutions, useApiQuery, useCount } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { BulkDialog } from "./bulk";
-import { ByHand, type Deed, deedNeeds, deedWords } from "./byhand";
+import { ManualOperationDialog, type ManualOperation, operationPermission, operationLabels } from "./byhand";
 import style from "./executions.module.css";
-import { type ExecutionsPlace, Filters, flagKeys, Nothing, type Part, useOffers } from "./filters";
+import { type ExecutionsRoute, Filters, flagKeys, NoMatches, type FilterChip, useFilterOptions } from "./filters";
 import { periodFlags } from "./periods";
 import { savedExecutions } from "./saved";
 import { recordColumns } from "./columns";
 
 /** Successive row limits. Scrolling to the end of the list advances to the next one. */
-const steps = [200, 1_000, 3_000, 10_000] as const;
+const rowLimits = [200, 1_000, 3_000, 10_000] as const;
 
 const orderWords: Record<Order, [oldest: string, newest: string]> = {
   entered: ["Longest in stage", "Shortest in stage"],
@@ -38,7 +38,7 @@ const orderWords: Record<Order, [oldest: string, newest: string]> = {
   due: ["Earliest deadline", "Latest deadline"],
 };
 
-function command({ filter, order, newest }: ExecutionsPlace): string {
+function cliCommand({ filter, order, newest }: ExecutionsRoute): string {
   const known = [
     "journey",
     "stage",
@@ -53,7 +53,7 @@ function command({ filter, order, newest }: ExecutionsPlace): string {
   ] as const;
   return [
     "sojourn execution list",
-    ...known.flatMap((key) => (filter[key] ?? []).map((value) => `--${key} ${quoted(value)}`)),
+    ...known.flatMap((key) => (filter[key] ?? []).map((value) => `--${key} ${shellQuote(value)}`)),
     ...flagKeys.filter((key) => filter[key]).map((key) => `--${key}`),
     ...periodFlags(filter),
     `--order ${order ?? "entered"}`,
@@ -61,17 +61,17 @@ function command({ filter, order, newest }: ExecutionsPlace): string {
   ].join(" ");
 }
 
-export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
+export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
   const { workspace, filter, order = "entered", newest = false } = place;
-  const { titleFor } = useOffers(workspace, filter);
+  const { titleFor } = useFilterOptions(workspace, filter);
   const chips = filterKeys.flatMap((key) =>
-    (filter[key] ?? []).map((value): Part => ({ key, value, words: titleFor(key, value) })),
+    (filter[key] ?? []).map((value): FilterChip => ({ key, value, words: titleFor(key, value) })),
   );
   const wanted = JSON.stringify([filter, order, newest]);
   const [fetched, setFetched] = useState<{ wanted: string; step: number }>({ wanted, step: 0 });
   const step = fetched.wanted === wanted ? fetched.step : 0;
-  const most = steps[step] ?? steps[0];
-  const read = useAnswer(
+  const most = rowLimits[step] ?? rowLimits[0];
+  const read = useApiQuery(
     ["executions", workspace, wanted, most],
     (signal) => listExecutions(workspace, filter, most, { order, newest }, signal),
     // Poll long lists less often, because they are expensive for the server.
@@ -81,19 +81,19 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   const found = read.data;
   const rows = useMemo(() => found?.executions ?? [], [found]);
   const total = found && !found.more ? BigInt(rows.length) : count?.count;
-  const more = found?.more === true && step < steps.length - 1;
+  const more = found?.more === true && step < rowLimits.length - 1;
   const fetchMore = useCallback(() => setFetched({ wanted, step: step + 1 }), [wanted, step]);
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
-  const [deed, setDeed] = useState<{ deed: Deed; executions: Execution[] }>();
+  const [deed, setDeed] = useState<{ deed: ManualOperation; executions: Execution[] }>();
   const [bulk, setBulk] = useState(false);
   const versions = useMemo(() => {
     const all = new Map(rows.map(({ journey, version }) => [`${journey} ${version}`, { name: journey, version }]));
     return [...all.values()];
   }, [rows]);
   const textOf = useJourneys(workspace, versions);
-  const show = (next: Filter) => go({ ...place, filter: next });
+  const show = (next: Filter) => navigate({ ...place, filter: next });
   const chosen = rows.filter((row) => ticked.has(row.id));
-  const inside = chosen.filter(isInside);
+  const inside = chosen.filter(isInProgress);
   const withIncident = chosen.filter(({ incident }) => incident);
   const oneVersion = new Set(inside.map(({ journey, version }) => `${journey} ${version}`)).size === 1;
   const [first] = inside;
@@ -117,14 +117,14 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
       <Panel flush>
         <div className={style.total}>
           <b role="status">
-            {total === undefined ? "…" : `${count?.atLeast ? "at least " : ""}${many(total, "record")}`}
+            {total === undefined ? "…" : `${count?.atLeast ? "at least " : ""}${pluralise(total, "record")}`}
           </b>
           {found && found.missing.length > 0 && (
             <Tag tone="warn" icon="warning">
-              Incomplete: {many(found.missing.length, "shard")} unavailable
+              Incomplete: {pluralise(found.missing.length, "shard")} unavailable
             </Tag>
           )}
-          {found?.ordered === false && <Quiet>Too many records to sort. Narrow the filter.</Quiet>}
+          {found?.ordered === false && <MutedText>Too many records to sort. Narrow the filter.</MutedText>}
           {rows.length > 0 && (
             <Button needs="executions.act" small onClick={() => setBulk(true)}>
               Change all…
@@ -140,14 +140,14 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             )}
             choose={(value) => {
               const [by, last] = value.split(" ");
-              go({ ...place, order: by as Order, newest: last === "true" || undefined }, true);
+              navigate({ ...place, order: by as Order, newest: last === "true" || undefined }, true);
             }}
           />
         </div>
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {() =>
             rows.length === 0 ? (
-              <Nothing place={place} chips={chips} show={show} />
+              <NoMatches place={place} chips={chips} show={show} />
             ) : (
               <>
                 <Table
@@ -160,37 +160,37 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
                 />
                 {found?.more && !more && total !== undefined && total > rows.length && (
                   <p className={style.note}>
-                    Showing the first {number(rows.length)}. Filter or change the order to see the rest.
+                    Showing the first {formatNumber(rows.length)}. Filter or change the order to see the rest.
                   </p>
                 )}
               </>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {chosen.length > 0 && (
         <div className={style.chosen} role="region" aria-label="Selected records">
-          <b>{number(chosen.length)} selected</b>
+          <b>{formatNumber(chosen.length)} selected</b>
           {(["hold", "resume", "move", "stop"] as const).map((one) => (
             <Button
-              needs={deedNeeds(one)}
+              needs={operationPermission(one)}
               key={one}
               small
               disabled={inside.length === 0 || (one === "move" && !oneVersion)}
               title={one === "move" && !oneVersion ? "Select records from a single journey version" : undefined}
               onClick={() => setDeed({ deed: one, executions: inside })}
             >
-              {deedWords[one]}
+              {operationLabels[one]}
             </Button>
           ))}
           {withIncident.length > 0 && (
             <Button needs="executions.act" small onClick={() => setDeed({ deed: "clear", executions: withIncident })}>
-              {deedWords.clear}
+              {operationLabels.clear}
             </Button>
           )}
-          {found?.more === false && rows.length <= steps[0] ? (
+          {found?.more === false && rows.length <= rowLimits[0] ? (
             <Button small look="quiet" onClick={() => setTicked(new Set(rows.map((row) => row.id)))}>
-              Select all {number(rows.length)}
+              Select all {formatNumber(rows.length)}
             </Button>
           ) : (
             <Button needs="executions.act" small look="quiet" onClick={() => setBulk(true)}>
@@ -202,10 +202,10 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
           </Button>
         </div>
       )}
-      {rows.length > 0 && <AsCommand>{command(place)}</AsCommand>}
+      {rows.length > 0 && <CliEquivalent>{cliCommand(place)}</CliEquivalent>}
       {bulk && <BulkDialog workspace={workspace} filter={filter} close={() => setBulk(false)} />}
       {deed && (
-        <ByHand
+        <ManualOperationDialog
           {...deed}
           workspace={workspace}
           journey={first && textOf({ name: first.journey, version: first.version })}

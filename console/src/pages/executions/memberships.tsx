@@ -3,7 +3,7 @@ import { type Identifier, Link } from "../../routing";
 import type { AudienceMembership } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Panel, Tag } from "../../components";
-import { at, moment } from "../../format/times";
+import { formatTimePhrase, formatDateTime } from "../../format/times";
 import style from "./executions.module.css";
 
 interface Props {
@@ -12,16 +12,16 @@ interface Props {
   memberships: readonly AudienceMembership[];
 }
 
-function timesOf({ member, since, changesAt, settling }: AudienceMembership): string {
-  const last = member ? `Since ${moment(since)}.` : settling && `Left ${at(since)}.`;
-  const next = changesAt !== undefined && `Due to ${member ? "leave" : "join"} ${at(changesAt)}.`;
+function describeMembershipTimes({ member, since, changesAt, settling }: AudienceMembership): string {
+  const last = member ? `Since ${formatDateTime(since)}.` : settling && `Left ${formatTimePhrase(since)}.`;
+  const next = changesAt !== undefined && `Due to ${member ? "leave" : "join"} ${formatTimePhrase(changesAt)}.`;
   return [last, next].filter(Boolean).join(" ");
 }
 
 export function Memberships({ workspace, customer, memberships }: Props) {
   const titleOf = useAudienceTitles(workspace);
   const shown = memberships
-    .filter((one) => timesOf(one) !== "")
+    .filter((one) => describeMembershipTimes(one) !== "")
     .toSorted((a, b) => Number(b.member) - Number(a.member));
   if (shown.length === 0) return null;
   return (
@@ -33,7 +33,7 @@ export function Memberships({ workspace, customer, memberships }: Props) {
               {titleOf(one.audience)}
             </Link>{" "}
             <Tag tone={one.member ? "good" : "quiet"}>{one.member ? "Member" : "Not a member"}</Tag>
-            <small>{timesOf(one)}</small>
+            <small>{describeMembershipTimes(one)}</small>
           </li>
         ))}
       </ul>

@@ -1,11 +1,11 @@
 // Merges another customer into this one, after showing the result.
 import { useState } from "react";
 import type { Identifier } from "../../routing";
-import { Decision, Notice, Quiet, Shown, TextField, useWho } from "../../components";
+import { ConfirmDialog, Notice, MutedText, ReadResult, TextField, useActorFields } from "../../components";
 import { newId } from "../../format/ids";
-import { list, many } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { change, identifierOf, refreshAll, useRead, useSettled, valueText } from "../../api";
+import { formatList, pluralise } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { callWrite, parseIdentifier, refreshAll, useRead, useDebounced, valueText } from "../../api";
 import { identifierText, Linking, type MergeResponse } from "../../api/customers/linking";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./executions.module.css";
@@ -20,7 +20,7 @@ function Preview({ workspace, result }: { workspace: string; result: MergeRespon
     <>
       <ul className={style.known} aria-label="Result of the merge">
         <li>
-          The merged customer is <b>{key}</b>, also known as {list(others)}.
+          The merged customer is <b>{key}</b>, also known as {formatList(others)}.
         </li>
         {customer.consent?.unsubscribedAt !== undefined && (
           <li>They stay unsubscribed{customer.consent.phoneOnly && " from texts"}.</li>
@@ -30,7 +30,7 @@ function Preview({ workspace, result }: { workspace: string; result: MergeRespon
             {name}: <b>{valueText(kept)}</b> replaces {valueText(discarded)}
           </li>
         ))}
-        <li>They will be in {many(active, "journey")}.</li>
+        <li>They will be in {pluralise(active, "journey")}.</li>
         {superseded.map(({ journey, ends, continues }) => (
           <li key={ends}>
             {titles.journey(journey)}:{" "}
@@ -40,10 +40,10 @@ function Preview({ workspace, result }: { workspace: string; result: MergeRespon
           </li>
         ))}
       </ul>
-      {leftOut.length > 0 && <Notice tone="warn">There is no room for {list(leftOut)}.</Notice>}
+      {leftOut.length > 0 && <Notice tone="warn">There is no room for {formatList(leftOut)}.</Notice>}
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
-          {sentence(warning)}
+          {toSentence(warning)}
         </Notice>
       ))}
     </>
@@ -58,17 +58,17 @@ interface MergeProps {
   close: () => void;
 }
 
-export function Merge({ workspace, into, suggested, close }: MergeProps) {
-  const who = useWho();
+export function MergeDialog({ workspace, into, suggested, close }: MergeProps) {
+  const who = useActorFields();
   // One ID for each choice, so that only a retry of the same merge is a duplicate.
   const [{ text, id }, setChoice] = useState(() => ({ text: suggested, id: newId() }));
-  const settled = useSettled(text.trim(), 400);
-  const from = identifierOf(settled);
+  const settled = useDebounced(text.trim(), 400);
+  const from = parseIdentifier(settled);
   const isCurrent = settled !== "" && settled === text.trim();
   const request = { workspace, from, into };
   const read = useRead(Linking.method.merge, { ...request, preview: true }, { when: settled !== "", every: false });
   return (
-    <Decision
+    <ConfirmDialog
       title={`Merge a customer into ${into.value}`}
       verb="Merge customers"
       danger
@@ -76,7 +76,7 @@ export function Merge({ workspace, into, suggested, close }: MergeProps) {
       needs={who.needs}
       close={close}
       act={() =>
-        change(Linking.method.merge, { ...request, id, actor: who.actor(), reason: who.reason }).then(() => {
+        callWrite(Linking.method.merge, { ...request, id, actor: who.actor(), reason: who.reason }).then(() => {
           void refreshAll();
         })
       }
@@ -93,12 +93,14 @@ export function Merge({ workspace, into, suggested, close }: MergeProps) {
         (read.error?.missing ? (
           <Notice tone="warn">There is no customer {identifierText(from)}.</Notice>
         ) : (
-          <Shown read={read} lines={3}>
+          <ReadResult read={read} lines={3}>
             {(result) => <Preview workspace={workspace} result={result} />}
-          </Shown>
+          </ReadResult>
         ))}
-      <Quiet>You can unlink an identifier later, but attributes and journeys stay with the merged customer.</Quiet>
+      <MutedText>
+        You can unlink an identifier later, but attributes and journeys stay with the merged customer.
+      </MutedText>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,7 +1,7 @@
 // A customer's messages, one line each.
 import { type Identifier, Link } from "../../routing";
 import { type MessageRecord, useMessages } from "../../api/messaging/messages";
-import { type Column, Panel, Quiet, Shown, usePager } from "../../components";
+import { type Column, Panel, MutedText, ReadResult, usePager } from "../../components";
 import { MessageTable } from "../../components/message-table";
 import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
 
@@ -20,7 +20,7 @@ function Message({ message }: { message: MessageRecord }) {
         <Link to={broadcast ? { page: "broadcasts", name: broadcast } : { page: "execution", id: execution }}>
           {journeyTitle({ name: journey })}
         </Link>{" "}
-        <Quiet>{details.filter(Boolean).join(" · ")}</Quiet>
+        <MutedText>{details.filter(Boolean).join(" · ")}</MutedText>
       </small>
     </div>
   );
@@ -37,9 +37,9 @@ export function Messages({ workspace, customer: { name, value } }: { workspace: 
   if (error ? error.cause === "earlier_version" : !data?.items.length) return null;
   return (
     <Panel title="Messages" flush>
-      <Shown read={read}>
+      <ReadResult read={read}>
         {(page) => <MessageTable page={page} pager={pager} caption="Messages" columns={columns} />}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

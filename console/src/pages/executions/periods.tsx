@@ -2,9 +2,9 @@
 import { useState } from "react";
 import type { Filter, FilterKey } from "../../routing";
 import { Button } from "../../components";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { readSpan } from "../../format/spans";
-import { date, micros, moment, parseDay, toDate } from "../../format/times";
+import { formatDate, toMicros, formatDateTime, parseDay, toDate } from "../../format/times";
 import style from "./periods.module.css";
 
 const periods = { started: "Started", entered: "Entered stage", ended: "Exited", due: "Deadline" } as const;
@@ -20,7 +20,7 @@ export function periodLabel(key: FilterKey, value: string): string | undefined {
   if (!value.includes("..")) return undefined;
   const [from, to] = value.split("..").map((text) => {
     const day = parseDay(text);
-    return text && (day ? date(micros(day)) : moment(micros(Date.parse(text))));
+    return text && (day ? formatDate(toMicros(day)) : formatDateTime(toMicros(Date.parse(text))));
   });
   if (from && to) return from === to ? from : `${from} to ${to}`;
   return from ? `since ${from}` : to ? `until ${to}` : "any time";
@@ -52,15 +52,15 @@ export function PeriodForm({ add, close }: { add: (key: FilterKey, value: string
         add(key as PeriodKey, `${first}..${last}`);
       }}
     >
-      <select aria-label="Date to filter by" {...bind(key, setKey)}>
+      <select aria-label="Date to filter by" {...bindInput(key, setKey)}>
         {periodKeys.map((one) => (
           <option key={one} value={one}>
             {periods[one]}
           </option>
         ))}
       </select>
-      <input type="date" aria-label="First day" {...bind(first, setFirst)} />
-      <input type="date" aria-label="Last day" min={first} {...bind(last, setLast)} />
+      <input type="date" aria-label="First day" {...bindInput(first, setFirst)} />
+      <input type="date" aria-label="Last day" min={first} {...bindInput(last, setLast)} />
       <Button small type="submit" disabled={first + last === ""}>
         Add period
       </Button>

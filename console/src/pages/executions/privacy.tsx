@@ -1,7 +1,7 @@
 // Exports or erases everything stored about a customer.
 import { useState } from "react";
-import { go, type Identifier } from "../../routing";
-import { change, refreshAll, toApiError } from "../../api";
+import { navigate, type Identifier } from "../../routing";
+import { callWrite, refreshAll, toApiError } from "../../api";
 import { useCan } from "../../api/access/can";
 import { identifierText } from "../../api/customers/linking";
 import {
@@ -12,10 +12,21 @@ import {
   RecordScope,
   useRecords,
 } from "../../api/customers/privacy";
-import { Button, Check, Decision, ErrorBox, Notice, Panel, Quiet, TextField, useWho, useWrite } from "../../components";
+import {
+  Button,
+  Checkbox,
+  ConfirmDialog,
+  ErrorBox,
+  Notice,
+  Panel,
+  MutedText,
+  TextField,
+  useActorFields,
+  useWrite,
+} from "../../components";
 import { download } from "../../components/csv";
 import { newId } from "../../format/ids";
-import { list } from "../../format/numbers";
+import { formatList } from "../../format/numbers";
 import { dayKey, now } from "../../format/times";
 import style from "./privacy.module.css";
 
@@ -26,7 +37,7 @@ interface Props {
   linked: readonly string[];
 }
 
-interface Found {
+interface SearchResult {
   records: readonly FoundRecord[];
   notes: readonly string[];
 }
@@ -36,10 +47,10 @@ const remarks: Partial<Record<RecordMatch, string>> = {
   [RecordMatch.MENTION]: "only a mention: ",
 };
 
-const isPossible = ({ relation }: FoundRecord) => relation === RecordMatch.POSSIBLE;
+const isPossibleMatch = ({ relation }: FoundRecord) => relation === RecordMatch.POSSIBLE;
 
 /** The results of a search. */
-function Records({ found, label }: { found: Found; label: (record: FoundRecord) => string }) {
+function Records({ found, label }: { found: SearchResult; label: (record: FoundRecord) => string }) {
   return (
     <>
       {found.records.length > 0 && (
@@ -61,8 +72,8 @@ function Records({ found, label }: { found: Found; label: (record: FoundRecord) 
   );
 }
 
-function Erase({ workspace, customer, linked, close }: Props & { close: () => void }) {
-  const who = useWho({ why: "Reason, such as a ticket number" });
+function EraseDialog({ workspace, customer, linked, close }: Props & { close: () => void }) {
+  const who = useActorFields({ why: "Reason, such as a ticket number" });
   const [id] = useState(newId);
   const [typed, setTyped] = useState("");
   const [atOnce, setAtOnce] = useState(false);
@@ -80,12 +91,12 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
       scope: search.data ? chosen : RecordScope.KEY_ONLY,
       searchToken: search.data?.searchToken,
     };
-    const receipt = await change(Privacy.method.erase, { ...request, actor: who.actor(), reason: who.reason });
-    go({ workspace, page: "settings", part: "erasures", at: receipt.id }, true);
+    const receipt = await callWrite(Privacy.method.erase, { ...request, actor: who.actor(), reason: who.reason });
+    navigate({ workspace, page: "settings", part: "erasures", at: receipt.id }, true);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Erase ${key}`}
       verb="Erase customer"
       danger
@@ -96,31 +107,35 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
       done="Erasure recorded"
     >
       <Notice tone="warn">
-        This permanently deletes the journeys, history, tasks and pending messages of {list([key, ...linked])}. A backup
-        will not bring them back.
+        This permanently deletes the journeys, history, tasks and pending messages of {formatList([key, ...linked])}. A
+        backup will not bring them back.
       </Notice>
       {search.error && <ErrorBox error={search.error} again={search.again} />}
       {search.error && !search.data && (
-        <Quiet>If you continue, only this customer is erased. Other records with this identifier are kept.</Quiet>
+        <MutedText>
+          If you continue, only this customer is erased. Other records with this identifier are kept.
+        </MutedText>
       )}
-      {search.data?.records.length === 0 && <Quiet>No customer record has this identifier.</Quiet>}
-      {!search.error && !search.data && <Quiet>Searching for records with this identifier…</Quiet>}
+      {search.data?.records.length === 0 && <MutedText>No customer record has this identifier.</MutedText>}
+      {!search.error && !search.data && <MutedText>Searching for records with this identifier…</MutedText>}
       {search.data && (
         <Records
           found={search.data}
-          label={(record) => (record.covered || (all && isPossible(record)) ? "Erase" : "Keep")}
+          label={(record) => (record.covered || (all && isPossibleMatch(record)) ? "Erase" : "Keep")}
         />
       )}
-      {search.data?.records.some(isPossible) && (
-        <Check
+      {search.data?.records.some(isPossibleMatch) && (
+        <Checkbox
           label="Also erase the records that may be someone else’s"
           checked={all}
           onChange={({ target }) => setAll(target.checked)}
         />
       )}
       {who.fields}
-      <Quiet>The reason is kept forever, so do not name the customer. An unsubscribed address stays suppressed.</Quiet>
-      <Check
+      <MutedText>
+        The reason is kept forever, so do not name the customer. An unsubscribed address stays suppressed.
+      </MutedText>
+      <Checkbox
         label="Purge the servers’ files now"
         hint="Otherwise this happens within a day."
         checked={atOnce}
@@ -132,14 +147,14 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
         value={typed}
         onChange={({ target }) => setTyped(target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function PersonalData(props: Props) {
   const [mayExport, mayErase] = [useCan("customers.export"), useCan("customers.erase")];
   const [erasing, setErasing] = useState(false);
-  const [exported, setExported] = useState<Found>();
+  const [exported, setExported] = useState<SearchResult>();
   const exporting = useWrite(async () => {
     const { file, ...found } = await exportCustomer(props.workspace, props.customer);
     download(`customer-${dayKey(now())}.jsonl`, file);
@@ -162,7 +177,7 @@ export function PersonalData(props: Props) {
         )}
       </div>
       {exported && <Records found={exported} label={({ covered }) => (covered ? "Exported" : "Left out")} />}
-      {erasing && <Erase {...props} close={() => setErasing(false)} />}
+      {erasing && <EraseDialog {...props} close={() => setErasing(false)} />}
     </Panel>
   );
 }

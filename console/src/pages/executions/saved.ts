@@ -1,14 +1,14 @@
 // The file that Records saves: every execution that matches the filter.
 import type { Filter } from "../../routing";
-import { dueOf, type Execution, isInside, listExecutions, statusWord } from "../../api";
+import { nextDeadline, type Execution, isInProgress, listExecutions, statusWord } from "../../api";
 import { toApiError } from "../../api/core/errors";
 import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
-import { Failed } from "../../format/api-error";
+import { OperationError } from "../../format/api-error";
 import { toDate } from "../../format/times";
 
-const time = (at: bigint | undefined) => (at === undefined ? undefined : toDate(at));
-const flag = (value: boolean) => (value ? "yes" : "no");
+const optionalDate = (at: bigint | undefined) => (at === undefined ? undefined : toDate(at));
+const yesOrNo = (value: boolean) => (value ? "yes" : "no");
 
 const columns: readonly (readonly [title: string, value: (row: Execution) => Cell])[] = [
   ["Customer", (row) => row.customer?.value],
@@ -19,12 +19,12 @@ const columns: readonly (readonly [title: string, value: (row: Execution) => Cel
   ["Stage", (row) => row.stage],
   ["Status", (row) => statusWord(row.status)],
   ["Outcome", (row) => row.outcome],
-  ["Started (UTC)", (row) => time(row.startedOccurred)],
-  ["Entered stage (UTC)", (row) => time(row.enteredOccurred)],
-  ["Exited (UTC)", (row) => time(row.endedOccurred ?? row.endedAt)],
-  ["Deadline (UTC)", (row) => time(isInside(row) ? dueOf(row) : undefined)],
-  ["Overdue", (row) => flag(row.overdue)],
-  ["Stalled", (row) => flag(row.stalled)],
+  ["Started (UTC)", (row) => optionalDate(row.startedOccurred)],
+  ["Entered stage (UTC)", (row) => optionalDate(row.enteredOccurred)],
+  ["Exited (UTC)", (row) => optionalDate(row.endedOccurred ?? row.endedAt)],
+  ["Deadline (UTC)", (row) => optionalDate(isInProgress(row) ? nextDeadline(row) : undefined)],
+  ["Overdue", (row) => yesOrNo(row.overdue)],
+  ["Stalled", (row) => yesOrNo(row.stalled)],
   ["Incident", (row) => row.incident?.message],
   ["Execution ID", (row) => row.id],
 ];
@@ -33,7 +33,7 @@ const columns: readonly (readonly [title: string, value: (row: Execution) => Cel
 export async function savedExecutions(workspace: string, filter: Filter): Promise<Cell[][]> {
   await startDownload(workspace, "EXECUTIONS");
   const { executions } = await listExecutions(workspace, filter, Number.POSITIVE_INFINITY).catch((error: unknown) => {
-    throw new Failed(toApiError(error));
+    throw new OperationError(toApiError(error));
   });
   // An execution is listed twice while its customer is being merged.
   const rows = [...new Map(executions.map((row) => [row.id, row])).values()];

@@ -1,36 +1,53 @@
 // The timeline: newest first, grouped by day. Each entry expands to show its details.
 import { useState } from "react";
-import { type Identifier, type Kind, kinds } from "../../routing";
-import { AsCommand, Button, Check, Choice, Empty, Icon, type IconName, Panel, Shown, Time } from "../../components";
-import { many, number } from "../../format/numbers";
+import { type Identifier, type TimelineFilter, timelineFilters } from "../../routing";
+import {
+  CliEquivalent,
+  Button,
+  Checkbox,
+  ChoiceGroup,
+  EmptyState,
+  Icon,
+  type IconName,
+  Panel,
+  ReadResult,
+  Time,
+} from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { noticeWords } from "../../format/notices";
 import { journeyTitle as titleOfJourney, titleOf } from "../../format/states";
-import { day, exact } from "../../format/times";
+import { formatDay, formatExactTime } from "../../format/times";
 import {
   call,
-  collect,
+  collectPages,
   type ExecutionRef,
   Executions,
   jsonText,
-  type Read,
+  type ReadState,
   type TimelineEntry,
   TimelineKind,
-  useAnswer,
+  useApiQuery,
   valueText,
 } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { useJourneys, type Version } from "../../api/journeys/journey";
 import { useSentMessages } from "../../api/messaging/messages";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { daysOf, type Effect, type Item, itemsOf, type Run } from "../../api/executions/timeline";
+import {
+  groupByDay,
+  type Effect,
+  type TimelineItem,
+  timelineItems,
+  type ItemGroup,
+} from "../../api/executions/timeline";
 import { plainItemsOf } from "../../api/executions/timeline-plain";
 import style from "./executions.module.css";
 
 /** Successive entry limits. Asking for older entries advances to the next one. */
-const steps = [100, 500, 2_000, 10_000] as const;
-const page = 1_000;
+const entryLimits = [100, 500, 2_000, 10_000] as const;
+const PAGE_SIZE = 1_000;
 
-const kindsOf: Record<Kind, TimelineKind[]> = {
+const kindsByFilter: Record<TimelineFilter, TimelineKind[]> = {
   all: [],
   moves: [TimelineKind.MOVES],
   signals: [TimelineKind.SIGNALS],
@@ -45,28 +62,28 @@ export interface Timeline {
   more: boolean;
 }
 
-export interface TimelineRead extends Read<Timeline> {
+export interface TimelineRead extends ReadState<Timeline> {
   /** Fetches older entries. Absent if there are none, or the highest limit has been reached. */
   older?: () => void;
 }
 
 export function useTimeline(
   execution: Pick<ExecutionRef, "workspace" | "id"> | { workspace: string; customer: Identifier },
-  kind: Kind,
+  kind: TimelineFilter,
   when = true,
 ): TimelineRead {
   const key = `${JSON.stringify(execution)} ${kind}`;
   const [fetched, setFetched] = useState<{ key: string; step: number }>({ key, step: 0 });
   const step = fetched.key === key ? fetched.step : 0;
-  const most = steps[step] ?? steps[0];
-  const read = useAnswer(
+  const most = entryLimits[step] ?? entryLimits[0];
+  const read = useApiQuery(
     ["timeline", key, most],
     async (signal): Promise<Timeline> => {
-      const request = { execution, newestFirst: true, kinds: kindsOf[kind] };
-      const { items, next } = await collect(most, async (pageToken, wanted) => {
+      const request = { execution, newestFirst: true, kinds: kindsByFilter[kind] };
+      const { items, next } = await collectPages(most, async (pageToken, wanted) => {
         const answer = await call(
           Executions.method.timeline,
-          { ...request, pageSize: Math.min(page, wanted), pageToken },
+          { ...request, pageSize: Math.min(PAGE_SIZE, wanted), pageToken },
           signal,
         );
         return { items: answer.entries, next: answer.nextPageToken };
@@ -75,11 +92,12 @@ export function useTimeline(
     },
     { when, keep: 2 },
   );
-  const older = read.data?.more && step < steps.length - 1 ? () => setFetched({ key, step: step + 1 }) : undefined;
+  const older =
+    read.data?.more && step < entryLimits.length - 1 ? () => setFetched({ key, step: step + 1 }) : undefined;
   return { ...read, older };
 }
 
-const kindWords: Record<Kind, string> = {
+const kindWords: Record<TimelineFilter, string> = {
   all: "All",
   moves: "Moves",
   signals: "Signals",
@@ -87,7 +105,7 @@ const kindWords: Record<Kind, string> = {
   "by-hand": "Manual",
 };
 
-const sourceIcons: Record<Item["sourceKind"], IconName> = {
+const sourceIcons: Record<TimelineItem["sourceKind"], IconName> = {
   application: "signal",
   clock: "clock",
   person: "hand",
@@ -103,11 +121,11 @@ function FullRecord({ entry, technical }: { entry: TimelineEntry; technical: boo
     <div className={style.record}>
       <dl>
         <dt>Occurred</dt>
-        <dd>{exact(entry.occurred)}</dd>
+        <dd>{formatExactTime(entry.occurred)}</dd>
         {entry.at !== entry.occurred && (
           <>
             <dt>Processed</dt>
-            <dd>{exact(entry.at)}</dd>
+            <dd>{formatExactTime(entry.at)}</dd>
           </>
         )}
         {signal && (
@@ -167,7 +185,7 @@ function Details({ what }: { what: unknown }) {
   return <code>{words.join(" · ")}</code>;
 }
 
-interface Display {
+interface DisplayOptions {
   technical: boolean;
   /** Set if each effect names its journey. */
   journeyTitle?: (name: string) => string;
@@ -176,7 +194,7 @@ interface Display {
 const EffectLine = ({
   effect: { journey, text, tone },
   journeyTitle,
-}: { effect: Effect } & Pick<Display, "journeyTitle">) => (
+}: { effect: Effect } & Pick<DisplayOptions, "journeyTitle">) => (
   <span data-tone={tone}>
     {journeyTitle && journey !== "" && <b>{journeyTitle(journey)}: </b>}
     {tone === "bad" && <Icon name="warning" size={14} />}
@@ -184,7 +202,7 @@ const EffectLine = ({
   </span>
 );
 
-function Entry({ item, technical, journeyTitle }: { item: Item } & Display) {
+function Entry({ item, technical, journeyTitle }: { item: TimelineItem } & DisplayOptions) {
   const { sourceKind, note, effects, entries } = item;
   return (
     <li>
@@ -198,7 +216,7 @@ function Entry({ item, technical, journeyTitle }: { item: Item } & Display) {
           </span>
           <span className={style.what}>
             {item.title}
-            {technical && entries.length > 1 && <small> {many(entries.length, "event")}</small>}
+            {technical && entries.length > 1 && <small> {pluralise(entries.length, "event")}</small>}
           </span>{" "}
           <span className={style.source}>
             {(technical || sourceKind === "application" || sourceKind === "person") && item.source}
@@ -224,14 +242,14 @@ function Entry({ item, technical, journeyTitle }: { item: Item } & Display) {
   );
 }
 
-function Folded({ run, ...display }: { run: Run } & Display) {
+function FoldedEntries({ run, ...display }: { run: ItemGroup } & DisplayOptions) {
   const [open, setOpen] = useState(false);
   if (open) return run.items.map((item) => <Entry key={item.key} item={item} {...display} />);
   return (
     <li className={style.folded}>
       <button type="button" onClick={() => setOpen(true)}>
         <Icon name="down" size={14} />
-        {run.items[0]?.title}, {many(run.items.length, "time")}
+        {run.items[0]?.title}, {pluralise(run.items.length, "time")}
       </button>
     </li>
   );
@@ -244,12 +262,12 @@ interface Props {
   read: TimelineRead;
   /** The known journey versions that the entries refer to. */
   versions: readonly Version[];
-  kind: Kind;
-  choose: (kind: Kind) => void;
+  kind: TimelineFilter;
+  choose: (kind: TimelineFilter) => void;
   /** The timeline covers several journeys, so each effect names its journey. */
   several?: boolean;
   /** Shows only the items for which this returns true. */
-  only?: (item: Item) => boolean;
+  only?: (item: TimelineItem) => boolean;
   command: string;
 }
 
@@ -262,7 +280,7 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
   };
   const [technical, setTechnical] = useState(false);
   const sent = useSentMessages(workspace, customer);
-  const items = technical ? itemsOf(entries ?? [], find) : plainItemsOf(entries ?? [], find, sent);
+  const items = technical ? timelineItems(entries ?? [], find) : plainItemsOf(entries ?? [], find, sent);
   const signalTitles = useSignalTitles(workspace);
   const audienceTitle = useAudienceTitles(workspace);
   const shown = (only ? items.filter(only) : items).map((item) => ({
@@ -276,32 +294,36 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
       flush
       beside={
         <div className={style.timelineControls}>
-          <Check label="Technical detail" checked={technical} onChange={({ target }) => setTechnical(target.checked)} />
-          <Choice
+          <Checkbox
+            label="Technical detail"
+            checked={technical}
+            onChange={({ target }) => setTechnical(target.checked)}
+          />
+          <ChoiceGroup
             label="Show"
             value={kind}
-            options={kinds.map((one) => [one, kindWords[one]] as const)}
+            options={timelineFilters.map((one) => [one, kindWords[one]] as const)}
             choose={choose}
           />
         </div>
       }
     >
-      <Shown read={read} lines={6}>
+      <ReadResult read={read} lines={6}>
         {({ more }) => (
           <div className={style.timeline}>
             {shown.length === 0 && (
-              <Empty title={kind === "all" ? "No activity yet" : "No matching activity"}>
+              <EmptyState title={kind === "all" ? "No activity yet" : "No matching activity"}>
                 {kind === "all" ? "Signals, moves and actions appear here." : "Select All to see everything."}
-              </Empty>
+              </EmptyState>
             )}
-            {daysOf(shown, kind === "all").map(({ key, at, runs }) => (
-              <section key={key} aria-label={day(at)}>
-                <h3>{day(at)}</h3>
+            {groupByDay(shown, kind === "all").map(({ key, at, runs }) => (
+              <section key={key} aria-label={formatDay(at)}>
+                <h3>{formatDay(at)}</h3>
                 <ol>
                   {runs.map((run) => {
                     const [item] = run.items;
                     return run.folded ? (
-                      <Folded key={run.key} run={run} technical={technical} journeyTitle={journeyTitle} />
+                      <FoldedEntries key={run.key} run={run} technical={technical} journeyTitle={journeyTitle} />
                     ) : (
                       item && <Entry key={run.key} item={item} technical={technical} journeyTitle={journeyTitle} />
                     );
@@ -318,14 +340,14 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
             ) : (
               more && (
                 <p className={style.note}>
-                  Showing the latest {number(entries?.length ?? 0)} entries. Use the command line to see all.
+                  Showing the latest {formatNumber(entries?.length ?? 0)} entries. Use the command line to see all.
                 </p>
               )
             )}
-            {(technical || more) && <AsCommand>{command}</AsCommand>}
+            {(technical || more) && <CliEquivalent>{command}</CliEquivalent>}
           </div>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

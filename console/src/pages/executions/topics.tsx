@@ -1,18 +1,22 @@
 // The topics that a customer gets, which support staff can change for them.
 import { useState } from "react";
 import type { Identifier } from "../../routing";
-import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
-import { change, type GetCustomerResponse, refreshAll, useRead } from "../../api";
+import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
+import { callWrite, type GetCustomerResponse, refreshAll, useRead } from "../../api";
 import { Suppressions, type TopicChoice } from "../../api/messaging/suppressions";
 import style from "./executions.module.css";
 
-interface Owner {
+interface CustomerRef {
   workspace: string;
   customer: Identifier;
 }
 
-function ChangeTopics({ topics: current, close, ...owner }: Owner & { topics: TopicChoice[]; close: () => void }) {
-  const who = useWho({ why: false });
+function ChangeTopics({
+  topics: current,
+  close,
+  ...owner
+}: CustomerRef & { topics: TopicChoice[]; close: () => void }) {
+  const who = useActorFields({ why: false });
   // Only the boxes that were changed here are saved, so an opt-out that arrives meanwhile is kept.
   const [topics] = useState(current);
   const [chosen, setChosen] = useState<ReadonlyMap<string, boolean>>(new Map());
@@ -23,21 +27,21 @@ function ChangeTopics({ topics: current, close, ...owner }: Owner & { topics: To
       .map(({ topic }) => topic);
   const [subscribe, unsubscribe] = [changedTo(true), changedTo(false)];
   return (
-    <Decision
+    <ConfirmDialog
       title={`Topics for ${owner.customer.value}`}
       verb="Save topics"
       ready={subscribe.length > 0 ? confirmed : unsubscribe.length > 0}
       needs={who.needs}
       close={close}
       act={() =>
-        change(Suppressions.method.setTopics, { ...owner, subscribe, unsubscribe, actor: who.actor() }).finally(
+        callWrite(Suppressions.method.setTopics, { ...owner, subscribe, unsubscribe, actor: who.actor() }).finally(
           refreshAll,
         )
       }
       done="Topics saved"
     >
       {topics.map(({ topic, title, description, subscribed }) => (
-        <Check
+        <Checkbox
           key={topic}
           label={title}
           hint={description || undefined}
@@ -47,18 +51,18 @@ function ChangeTopics({ topics: current, close, ...owner }: Owner & { topics: To
       ))}
       <p>Changes apply to every channel, and to messages that are already waiting.</p>
       {subscribe.length > 0 && (
-        <Check
+        <Checkbox
           label="The customer has asked for these messages"
           checked={confirmed}
           onChange={({ target }) => setConfirmed(target.checked)}
         />
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function Topics({ record: { consent }, ...owner }: Owner & { record: GetCustomerResponse }) {
+export function Topics({ record: { consent }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const read = useRead(Suppressions.method.getTopics, owner, { every: 15_000 });
   const [changing, setChanging] = useState(false);
   const topics = read.data?.topics.filter(({ title }) => title !== "") ?? [];
@@ -76,7 +80,7 @@ export function Topics({ record: { consent }, ...owner }: Owner & { record: GetC
       <ul className={style.known}>
         {isUnsubscribed && (
           <li>
-            <Quiet>Topics have no effect while the customer is unsubscribed from everything.</Quiet>
+            <MutedText>Topics have no effect while the customer is unsubscribed from everything.</MutedText>
           </li>
         )}
         {topics.map(({ topic, title, subscribed, unsubscribedAt }) => (
@@ -89,9 +93,9 @@ export function Topics({ record: { consent }, ...owner }: Owner & { record: GetC
             ) : (
               <>
                 <Tag tone="warn">Unsubscribed</Tag>{" "}
-                <Quiet>
+                <MutedText>
                   <Time at={unsubscribedAt} />
-                </Quiet>
+                </MutedText>
               </>
             )}
           </li>

@@ -4,29 +4,54 @@ import { Link } from "../../routing";
 import type { Journey } from "../../document";
 import { durationWords } from "../../document/duration";
 import { conditionLabel, fieldLabel } from "../../document/labels";
-import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../components";
+import {
+  Button,
+  Icon,
+  type IconName,
+  MutedText,
+  ReadResult,
+  ScreenReaderText,
+  Tag,
+  Time,
+  type Tone,
+} from "../../components";
 import { InlineCode } from "../../components/inline-code";
-import { many } from "../../format/numbers";
-import { placeWords } from "../../document/place-words";
+import { pluralise } from "../../format/numbers";
+import { describePlace } from "../../document/place-words";
 import { journeyTitle, titleOf } from "../../format/states";
-import { at as atTime, exact, since } from "../../format/times";
-import { type Execution, Executions, type FailedInfo, isInside, Status, useRead, type WhyResponse } from "../../api";
+import { formatTimePhrase, formatExactTime, formatElapsed } from "../../format/times";
+import {
+  type Execution,
+  Executions,
+  type FailedInfo,
+  isInProgress,
+  Status,
+  useRead,
+  type WhyResponse,
+} from "../../api";
 import { actionName } from "../../api/executions/actions";
 import { useJourneys } from "../../api/journeys/journey";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { ByHand, type Deed, deedNeeds, deedsFor, deedWords, Settle } from "./byhand";
+import {
+  ManualOperationDialog,
+  type ManualOperation,
+  operationPermission,
+  availableOperations,
+  operationLabels,
+  RetryOrSkipDialog,
+} from "./byhand";
 import style from "./executions.module.css";
 import {
   type ConditionRow,
   deadlineRow,
-  type Sign,
-  summary,
-  titles,
-  wayRow,
-  type WayRow,
+  type TriggerCategory,
+  summariseExecution,
+  stageTitleLookup,
+  transitionRow,
+  type TransitionRow,
 } from "../../api/executions/why";
 
-const signs: Record<Sign, { icon: IconName; words: string }> = {
+const triggerIcons: Record<TriggerCategory, { icon: IconName; words: string }> = {
   signal: { icon: "signal", words: "Signal" },
   time: { icon: "clock", words: "Time delay" },
   condition: { icon: "condition", words: "Condition is met" },
@@ -107,7 +132,7 @@ export function Flags({ execution }: { execution: Execution }) {
 }
 
 /** "after 30d" as "after 30 days". */
-const withDurations = (text: string) =>
+const spellOutDurations = (text: string) =>
   text.replace(/(?<=\b(?:after|within) )(?:\d+[smhdw])+\b/g, (wait) => durationWords(wait));
 
 function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
@@ -117,7 +142,7 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
         const { tone, icon } = conditionLook[state];
         return (
           <li key={source}>
-            {isAlternative && <Quiet>{rows[at - 1]?.isAlternative ? "or" : "either"}</Quiet>}
+            {isAlternative && <MutedText>{rows[at - 1]?.isAlternative ? "or" : "either"}</MutedText>}
             {!alone && <span title={source}>{conditionLabel(source)}</span>}
             <Tag tone={tone} icon={icon}>
               {state === "not set" && detail !== ""
@@ -128,9 +153,9 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
               {state === "error" && `: ${detail}`}
             </Tag>
             {values !== "" && (
-              <Quiet>
+              <MutedText>
                 <InlineCode>{values}</InlineCode>
-              </Quiet>
+              </MutedText>
             )}
           </li>
         );
@@ -139,18 +164,18 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
   );
 }
 
-function WayLine({ way }: { way: WayRow }) {
-  const { icon, words } = signs[way.sign];
+function TransitionLine({ way }: { way: TransitionRow }) {
+  const { icon, words } = triggerIcons[way.sign];
   const alone = way.sign === "condition" && way.conditions.length === 1;
   return (
     <li className={style.way}>
       <span className={style.sign} title={words}>
         <Icon name={icon} size={14} />
-        <Spoken>{words}</Spoken>
+        <ScreenReaderText>{words}</ScreenReaderText>
       </span>
       <span className={style.number}>{way.number}</span>
       <span className={style.opens}>
-        {withDurations(way.text)}
+        {spellOutDurations(way.text)}
         {way.conditions.length > 0 && <Conditions rows={way.conditions} alone={alone} />}
       </span>
       <span className={style.to}>{way.to !== "" && <>→ {way.to}</>}</span>
@@ -158,7 +183,7 @@ function WayLine({ way }: { way: WayRow }) {
         {way.opensAt === undefined ? (
           way.state
         ) : (
-          <time title={exact(way.opensAt)}>{atTime(way.opensAt).replace(/^on /, "")}</time>
+          <time title={formatExactTime(way.opensAt)}>{formatTimePhrase(way.opensAt).replace(/^on /, "")}</time>
         )}
       </span>
     </li>
@@ -173,23 +198,23 @@ interface WhyProps {
 
 function Summary({ workspace, why, journey }: WhyProps) {
   const { within } = useSignalTitles(workspace);
-  const text = summary(why, journey);
+  const text = summariseExecution(why, journey);
   // The summary of a pause quotes its reason, which must stay as it was written.
   return why.execution?.status === Status.HELD ? text : within(text);
 }
 
-function Ways({ workspace, why, journey, folded }: WhyProps & { folded?: boolean }) {
+function Transitions({ workspace, why, journey, folded }: WhyProps & { folded?: boolean }) {
   const { within } = useSignalTitles(workspace);
-  const titled = (row: WayRow) => ({ ...row, text: within(row.text), state: within(row.state) });
-  const ways = why.ways.map((way) => titled(wayRow(way, journey)));
-  const exits = why.exits.map((way) => titled(wayRow(way, undefined)));
+  const titled = (row: TransitionRow) => ({ ...row, text: within(row.text), state: within(row.state) });
+  const ways = why.ways.map((way) => titled(transitionRow(way, journey)));
+  const exits = why.exits.map((way) => titled(transitionRow(way, undefined)));
   const deadlines = why.deadlines.map((way) => deadlineRow(way, journey));
   if (ways.length + exits.length + deadlines.length === 0) return null;
   const rows = (
     <div className={style.ways}>
       <ol aria-label="Transitions, in order of priority">
         {ways.map((way) => (
-          <WayLine key={way.key} way={way} />
+          <TransitionLine key={way.key} way={way} />
         ))}
       </ol>
       {deadlines.length > 0 && (
@@ -200,13 +225,13 @@ function Ways({ workspace, why, journey, folded }: WhyProps & { folded?: boolean
                 <Icon name="clock" size={14} />
               </span>
               <span className={style.number} />
-              <span className={style.opens}>{withDurations(deadline.text)}</span>
+              <span className={style.opens}>{spellOutDurations(deadline.text)}</span>
               <span className={style.to}>
                 {deadline.moves && "→ "}
                 {deadline.does}
               </span>
               <span className={style.state}>
-                <time title={exact(deadline.at)}>{atTime(deadline.at).replace(/^on /, "")}</time>
+                <time title={formatExactTime(deadline.at)}>{formatTimePhrase(deadline.at).replace(/^on /, "")}</time>
               </span>
             </li>
           ))}
@@ -214,10 +239,13 @@ function Ways({ workspace, why, journey, folded }: WhyProps & { folded?: boolean
       )}
       {exits.length > 0 && (
         <details>
-          <summary>{many(exits.length, "exit rule")}</summary>
+          <summary>{pluralise(exits.length, "exit rule")}</summary>
           <ul>
             {exits.map((way) => (
-              <WayLine key={way.key} way={{ ...way, to: way.to === "" ? "Ends" : `Ends as ${way.to.toLowerCase()}` }} />
+              <TransitionLine
+                key={way.key}
+                way={{ ...way, to: way.to === "" ? "Ends" : `Ends as ${way.to.toLowerCase()}` }}
+              />
             ))}
           </ul>
         </details>
@@ -258,11 +286,11 @@ function Incident({
                 Incident
               </Tag>
               <p>
-                {placeWords(execution.incident.place, titles(journey))}: {execution.incident.message}
+                {describePlace(execution.incident.place, stageTitleLookup(journey))}: {execution.incident.message}
               </p>
             </div>
             <Button needs="executions.act" small onClick={clear}>
-              {deedWords.clear}
+              {operationLabels.clear}
             </Button>
           </li>
         )}
@@ -274,7 +302,9 @@ function Incident({
               </Tag>
               <p>
                 {action.error} ·{" "}
-                {action.attempts === 0 ? "could not be prepared" : `${many(action.attempts, "attempt")}, most recently`}{" "}
+                {action.attempts === 0
+                  ? "could not be prepared"
+                  : `${pluralise(action.attempts, "attempt")}, most recently`}{" "}
                 <Time at={action.at} />
               </p>
             </div>
@@ -288,7 +318,7 @@ function Incident({
         ))}
       </ul>
       {open && (
-        <Settle
+        <RetryOrSkipDialog
           {...open}
           workspace={workspace}
           execution={execution}
@@ -301,16 +331,16 @@ function Incident({
 }
 
 /** Actions that have not been carried out yet. The timeline says why one was put off. */
-function Pending({ execution }: { execution: Execution }) {
+function PendingActions({ execution }: { execution: Execution }) {
   const paused = execution.status === Status.HELD || execution.journeyState === "held";
-  const cutShort = !isInside(execution) && execution.status !== Status.COMPLETED;
+  const cutShort = !isInProgress(execution) && execution.status !== Status.COMPLETED;
   const note = (isEmail: boolean, next: bigint | undefined) => {
     if (isEmail && paused) return " · paused";
     if (next === undefined) return "";
     // The server may not withdraw a message until its turn comes.
     return isEmail && cutShort
-      ? ` · checked again ${atTime(next)}, and withdrawn if no longer wanted`
-      : ` · next attempt ${atTime(next)}`;
+      ? ` · checked again ${formatTimePhrase(next)}, and withdrawn if no longer wanted`
+      : ` · next attempt ${formatTimePhrase(next)}`;
   };
   if (execution.owed.length === 0) return null;
   return (
@@ -321,7 +351,7 @@ function Pending({ execution }: { execution: Execution }) {
             Pending
           </Tag>{" "}
           {actionName(action)}
-          <Quiet>{note(action?.kind === "email", next)}</Quiet>
+          <MutedText>{note(action?.kind === "email", next)}</MutedText>
         </li>
       ))}
     </ul>
@@ -331,7 +361,7 @@ function Pending({ execution }: { execution: Execution }) {
 /** One execution: where it is, why it waits, what can be done. A `brief` card links to the execution's page. */
 export function ExecutionCard({ workspace, id, brief }: { workspace: string; id: string; brief?: boolean }) {
   const read = useRead(Executions.method.why, { execution: { workspace, id } });
-  const [deed, setDeed] = useState<Deed>();
+  const [deed, setDeed] = useState<ManualOperation>();
   const execution = read.data?.execution;
   const versions = useMemo(
     () => (execution ? [{ name: execution.journey, version: execution.version }] : []),
@@ -344,11 +374,11 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
       className={style.card}
       aria-label={execution ? `Record in ${journey?.title ?? execution.journey}` : "Record"}
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {(why) => {
           if (!execution) return null;
           const name = journeyTitle({ name: execution.journey, title: journey?.title });
-          const stage = titles(journey)(execution.stage);
+          const stage = stageTitleLookup(journey)(execution.stage);
           const { instance } = execution;
           return (
             <>
@@ -363,18 +393,20 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                     <small>{[!brief && `version ${execution.version}`, instance].filter(Boolean).join(" · ")} </small>
                   </h2>
                   <p className={style.where}>
-                    {(isInside(execution) || stage !== titleOf(execution.outcome ?? "")) && <b>{stage}</b>}
-                    {isInside(execution) && (
-                      <span title={exact(execution.enteredOccurred)}>for {since(execution.enteredOccurred)}</span>
+                    {(isInProgress(execution) || stage !== titleOf(execution.outcome ?? "")) && <b>{stage}</b>}
+                    {isInProgress(execution) && (
+                      <span title={formatExactTime(execution.enteredOccurred)}>
+                        for {formatElapsed(execution.enteredOccurred)}
+                      </span>
                     )}
                     <StatusTag execution={execution} />
                     <Flags execution={execution} />
                   </p>
                 </div>
                 <div className={style.deeds}>
-                  {deedsFor(execution).map((one) => (
-                    <Button needs={deedNeeds(one)} key={one} small onClick={() => setDeed(one)}>
-                      {deedWords[one]}
+                  {availableOperations(execution).map((one) => (
+                    <Button needs={operationPermission(one)} key={one} small onClick={() => setDeed(one)}>
+                      {operationLabels[one]}
                     </Button>
                   ))}
                 </div>
@@ -384,10 +416,10 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
                 <Summary workspace={workspace} why={why} journey={journey} />
                 {why.refusedEntry !== "" && <InlineCode>{` Since then, ${why.refusedEntry}.`}</InlineCode>}
               </p>
-              <Pending execution={execution} />
-              <Ways folded={brief} workspace={workspace} why={why} journey={journey} />
+              <PendingActions execution={execution} />
+              <Transitions folded={brief} workspace={workspace} why={why} journey={journey} />
               {deed && (
-                <ByHand
+                <ManualOperationDialog
                   deed={deed}
                   workspace={workspace}
                   executions={[execution]}
@@ -398,7 +430,7 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
             </>
           );
         }}
-      </Shown>
+      </ReadResult>
     </section>
   );
 }

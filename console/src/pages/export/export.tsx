@@ -5,9 +5,9 @@ import { Journeys, useRead } from "../../api";
 import { toApiError } from "../../api/core/errors";
 import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/analytics/exports";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
-  Command,
+  CopyableCommand,
   ErrorBox,
   Notice,
   Page,
@@ -17,11 +17,11 @@ import {
   useWrite,
 } from "../../components";
 import { download } from "../../components/csv";
-import { bind } from "../../components/submit";
-import { many } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { bindInput } from "../../components/submit";
+import { pluralise } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { journeyTitle } from "../../format/states";
-import { micros, parseDay, zoneName } from "../../format/times";
+import { toMicros, parseDay, zoneName } from "../../format/times";
 import style from "./export.module.css";
 
 const tables = {
@@ -81,7 +81,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   } = useWrite(async () => {
     const { signal } = (abort.current = new AbortController());
     setReported({ rows: 0n, progress: 0 });
-    const period = { since: since && micros(since), until: until && micros(until) };
+    const period = { since: since && toMicros(since), until: until && toMicros(until) };
     const request = {
       workspace,
       selection: { table: tables[table][0], journeys, types, ...period },
@@ -101,11 +101,11 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   const command = [
     `sojourn export ${table}`,
     workspace !== "default" && `--workspace ${workspace}`,
-    ...journeys.map((name) => `--journey ${quoted(name)}`),
-    ...types.map((type) => `--type ${quoted(type)}`),
+    ...journeys.map((name) => `--journey ${shellQuote(name)}`),
+    ...types.map((type) => `--type ${shellQuote(type)}`),
     since && `--since ${since.toISOString()}`,
     until && `--until ${until.toISOString()}`,
-    after.trim() && `--after ${quoted(after.trim())}`,
+    after.trim() && `--after ${shellQuote(after.trim())}`,
     `--output ${file}`,
   ];
   const choices = journey === "" || known.some(({ name }) => name === journey) ? known : [{ name: journey, title: "" }];
@@ -115,20 +115,24 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
       <Panel>
         <form className={style.form} onSubmit={submit}>
           <div className={style.pair}>
-            <SelectField label="Table" hint={tables[table][2]} {...bind(table, (key) => setTable(key as typeof table))}>
+            <SelectField
+              label="Table"
+              hint={tables[table][2]}
+              {...bindInput(table, (key) => setTable(key as typeof table))}
+            >
               {optionsOf(tables)}
             </SelectField>
             <SelectField
               label="Format"
               hint={formats[format][2]}
-              {...bind(format, (key) => setFormat(key as typeof format))}
+              {...bindInput(format, (key) => setFormat(key as typeof format))}
             >
               {optionsOf(formats)}
             </SelectField>
           </div>
           {table !== "merges" && (
             <div className={style.pair}>
-              <SelectField label="Journey" {...bind(journey, setJourney)}>
+              <SelectField label="Journey" {...bindInput(journey, setJourney)}>
                 <option value="">All journeys</option>
                 {choices.map((one) => (
                   <option key={one.name} value={one.name}>
@@ -141,7 +145,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
                   label="Signal types"
                   placeholder="All types"
                   hint="For example: order.paid, cart.*"
-                  {...bind(typeText, setTypeText)}
+                  {...bindInput(typeText, setTypeText)}
                 />
               )}
             </div>
@@ -151,15 +155,15 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
               label="First day"
               type="date"
               hint={`Selects rows by their start, in ${zoneName()} time. The file uses UTC.`}
-              {...bind(first, setFirst)}
+              {...bindInput(first, setFirst)}
             />
-            <TextField label="Last day" type="date" min={first} {...bind(last, setLast)} />
+            <TextField label="Last day" type="date" min={first} {...bindInput(last, setLast)} />
           </div>
           <TextField
             label="Only changes since"
             code
             hint="Optional. Paste the position of an earlier export with the same table and filters."
-            {...bind(after, setAfter)}
+            {...bindInput(after, setAfter)}
           />
           <div className={style.run}>
             <Button type="submit" look="primary" disabled={running !== undefined}>
@@ -168,7 +172,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
             {running && (
               <>
                 <progress aria-label="Progress" value={running.progress} />
-                <span>{many(running.rows, "row")}</span>
+                <span>{pluralise(running.rows, "row")}</span>
                 <Button onClick={cancel}>Cancel</Button>
               </>
             )}
@@ -176,7 +180,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
           {error && <ErrorBox error={error} />}
           {done && (
             <>
-              <Notice tone="good">Exported {many(done.rows, "row")}.</Notice>
+              <Notice tone="good">Exported {pluralise(done.rows, "row")}.</Notice>
               {done.notes.map((note) => (
                 <Notice key={note} tone="warn">
                   Note: {note}.
@@ -184,13 +188,13 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
               ))}
               <details>
                 <summary>Position for the next export</summary>
-                <Command what="the position">{done.position}</Command>
+                <CopyableCommand what="the position">{done.position}</CopyableCommand>
               </details>
             </>
           )}
         </form>
       </Panel>
-      <AsCommand>{command.filter(Boolean).join(" ")}</AsCommand>
+      <CliEquivalent>{command.filter(Boolean).join(" ")}</CliEquivalent>
     </Page>
   );
 }

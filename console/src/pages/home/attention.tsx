@@ -1,8 +1,8 @@
 // Everything that someone should look into: alerts, incidents, failing endpoints and overdue work.
 import type { ReactNode } from "react";
 import { Link, type Route } from "../../routing";
-import { Icon, Panel, Time, Waiting } from "../../components";
-import { list, many, number } from "../../format/numbers";
+import { Icon, Panel, Time, LoadingSkeleton } from "../../components";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 import { now } from "../../format/times";
 import {
@@ -13,27 +13,27 @@ import {
   isAttributeEdit,
   Journeys,
   listExecutions,
-  problemsOf,
+  clusterProblems,
   Signals,
-  upgradeOf,
-  useAnswer,
+  pendingUpgrade,
+  useApiQuery,
   useCount,
   useRead,
-  wellOf,
+  describeHealthyCluster,
 } from "../../api";
-import { alertTitle, placeOf, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
+import { alertTitle, alertRoute, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
 import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
 import { useTitles } from "../../api/journeys/titles";
-import { inside } from "./counts";
+import { inProgressFilter } from "./counts";
 import type { Delivery } from "./email";
 import style from "./home.module.css";
 
 /** The most incidents that are read to find the endpoints of their failed actions. */
-const most = 1_000;
+const MAX_INCIDENTS = 1_000;
 
 const countText = (count: CountExecutionsResponse | undefined) =>
-  count === undefined ? "…" : `${number(count.count)}${count.atLeast ? "+" : ""}`;
+  count === undefined ? "…" : `${formatNumber(count.count)}${count.atLeast ? "+" : ""}`;
 
 interface Issue {
   key: string;
@@ -44,7 +44,7 @@ interface Issue {
 }
 
 /** Counts the actions that have been given up, by endpoint. */
-function failedBy(executions: readonly Execution[]): Map<string, number> {
+function countFailuresByEndpoint(executions: readonly Execution[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { action } of executions.flatMap((execution) => execution.failed)) {
     if (
@@ -61,10 +61,10 @@ function failedBy(executions: readonly Execution[]): Map<string, number> {
 
 function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] | undefined {
   const incidents = useCount(workspace, { incident: ["yes"] }).data;
-  const stalled = useCount(workspace, { ...inside, stalled: ["yes"] }).data;
-  const failed = useAnswer(
+  const stalled = useCount(workspace, { ...inProgressFilter, stalled: ["yes"] }).data;
+  const failed = useApiQuery(
     ["incidents", workspace],
-    (signal) => listExecutions(workspace, { incident: ["yes"] }, most, undefined, signal),
+    (signal) => listExecutions(workspace, { incident: ["yes"] }, MAX_INCIDENTS, undefined, signal),
     { when: incidents !== undefined && incidents.count > 0n, every: 15_000 },
   ).data;
   const cluster = useRead(Cluster.method.getStatus, {}).data;
@@ -74,7 +74,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
   const alerts = useFiringAlerts(workspace);
   const titles = useTitles(workspace, stalledJourneys(alerts.data?.alerts ?? []));
   if (useCan("cluster.read") && !cluster) return undefined;
-  const issues: Issue[] = (cluster ? problemsOf(cluster) : []).map(({ text, advice, grave, node, shard }) => ({
+  const issues: Issue[] = (cluster ? clusterProblems(cluster) : []).map(({ text, advice, grave, node, shard }) => ({
     key: text,
     tone: grave ? "bad" : "warn",
     to: { page: "cluster", node: node === undefined ? undefined : String(node), shard },
@@ -85,7 +85,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
     issues.push({
       key: `alert ${alert.id}`,
       tone: alert.recovering ? "warn" : "bad",
-      to: placeOf(alert),
+      to: alertRoute(alert),
       title: alertTitle(alert, titles),
       detail: (
         <>
@@ -100,10 +100,10 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       tone: "bad",
       to: { page: "journeys" },
       title: "Emails are being skipped",
-      detail: `No email provider is configured. This affects ${list(delivery.senders.map(journeyTitle))}.`,
+      detail: `No email provider is configured. This affects ${formatList(delivery.senders.map(journeyTitle))}.`,
     });
   }
-  if (cluster && upgradeOf(cluster)) {
+  if (cluster && pendingUpgrade(cluster)) {
     issues.push({
       key: "upgrade",
       tone: "warn",
@@ -119,7 +119,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       tone: "bad",
       to: { page: "settings", part: "endpoints", at: name },
       title: `Endpoint ${name} ${disabled ? "is disabled" : "is not responding"}`,
-      detail: `${error}${waiting > 0n ? `; ${many(waiting, "call is waiting", "calls are waiting")}` : ""}`,
+      detail: `${error}${waiting > 0n ? `; ${pluralise(waiting, "call is waiting", "calls are waiting")}` : ""}`,
     });
   }
   if (incidents && incidents.count > 0n) {
@@ -131,12 +131,12 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       detail: "Something failed and needs a decision",
     });
   }
-  for (const [name, count] of failedBy(failed?.executions ?? [])) {
+  for (const [name, count] of countFailuresByEndpoint(failed?.executions ?? [])) {
     issues.push({
       key: `failed ${name}`,
       tone: "bad",
       to: { page: "settings", part: "endpoints", at: name },
-      title: `${many(count, "failed action")} on endpoint ${name}`,
+      title: `${pluralise(count, "failed action")} on endpoint ${name}`,
       detail: "Retry or skip them in bulk",
     });
   }
@@ -144,7 +144,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
     issues.push({
       key: "stalled",
       tone: "warn",
-      to: { page: "executions", filter: { stalled: ["yes"], ...inside } },
+      to: { page: "executions", filter: { stalled: ["yes"], ...inProgressFilter } },
       title: `${countText(stalled)} stalled ${stalled.count === 1n ? "record" : "records"}`,
       detail: "In a stage for longer than expected",
     });
@@ -155,7 +155,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       key: "tasks",
       tone: "warn",
       to: { page: "tasks" },
-      title: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : many(late, "task")} overdue`,
+      title: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : pluralise(late, "task")} overdue`,
       detail: "Customers may be waiting on these",
     });
   }
@@ -167,7 +167,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       key: "no match",
       tone: "warn",
       to: { page: "signals" },
-      title: `${many(unmatchedTypes.size, "signal type")} matched no journey`,
+      title: `${pluralise(unmatchedTypes.size, "signal type")} matched no journey`,
       detail: [...unmatchedTypes].slice(0, 3).join(", "),
     });
   }
@@ -175,16 +175,24 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
   if (issues.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.error))) return undefined;
   return issues.length > 0
     ? issues
-    : [{ key: "well", tone: "good", to: { page: "cluster" }, title: "No issues", detail: cluster && wellOf(cluster) }];
+    : [
+        {
+          key: "well",
+          tone: "good",
+          to: { page: "cluster" },
+          title: "No issues",
+          detail: cluster && describeHealthyCluster(cluster),
+        },
+      ];
 }
 
-export default function Attention({ workspace, delivery }: { workspace: string; delivery: Delivery | undefined }) {
+export default function AttentionPanel({ workspace, delivery }: { workspace: string; delivery: Delivery | undefined }) {
   const issues = useIssues(workspace, delivery);
   const mayCount = useCan("executions.read");
   if (!issues && !mayCount) return null;
   return (
     <Panel title={issues && issues[0]?.tone !== "good" ? "Needs attention" : "Status"}>
-      {!issues && <Waiting lines={2} />}
+      {!issues && <LoadingSkeleton lines={2} />}
       <ul className={style.attention}>
         {issues?.map(({ key, tone, to, title, detail }) => (
           <li key={key} data-tone={tone}>

@@ -1,6 +1,6 @@
 // The steps from an empty workspace to a live journey with a customer in it.
 import { Link, type Route } from "../../routing";
-import { buttonClass, Icon, Panel, Quiet, Spoken } from "../../components";
+import { buttonClass, Icon, Panel, MutedText, ScreenReaderText } from "../../components";
 import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
 import { EmailSetup, Source } from "../../api/messaging/email-setup";
 import { useSession } from "../../api/access/session";
@@ -78,9 +78,9 @@ export default function Checklist({ workspace, journeys }: { workspace: string; 
       title="Get started"
       flush
       beside={
-        <Quiet>
+        <MutedText>
           {steps.filter(({ done }) => done).length} of {steps.length} done
-        </Quiet>
+        </MutedText>
       }
     >
       <RecordingOffer workspace={workspace} />
@@ -91,7 +91,7 @@ export default function Checklist({ workspace, journeys }: { workspace: string; 
             <div>
               <h3>
                 {step.title}
-                {step.done && <Spoken> (done)</Spoken>}
+                {step.done && <ScreenReaderText> (done)</ScreenReaderText>}
               </h3>
               <p>{step.text}</p>
             </div>

@@ -1,13 +1,13 @@
 // Numbers that link to the records that they count, and their change since an earlier period.
 import type { ReactNode } from "react";
 import { type Filter, Link, type Route } from "../../routing";
-import { Spoken } from "../../components";
-import { many, number, percent } from "../../format/numbers";
+import { ScreenReaderText } from "../../components";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastOf } from "../../format/states";
 import type { JourneyInfo } from "../../api";
 import style from "./home.module.css";
 
-export const inside: Filter = { status: ["active", "held"] };
+export const inProgressFilter: Filter = { status: ["active", "held"] };
 
 export type Measure = "entered" | "exited" | "converted" | "due";
 
@@ -28,7 +28,7 @@ export function countedJourneys(periods: readonly ({ journeys: object } | undefi
 }
 
 /** The records that a measure counts. `span` is the value of a time filter. */
-export function recordsIn(span: string, measure: Measure, journeys: string[]): Route {
+export function recordsForMeasure(span: string, measure: Measure, journeys: string[]): Route {
   const order = measure === "entered" ? "started" : measure === "due" ? "due" : "ended";
   const filter: Filter = {
     ...(journeys.length > 0 && { journey: journeys }),
@@ -41,7 +41,7 @@ export function recordsIn(span: string, measure: Measure, journeys: string[]): R
 /** A count that links to its records. `what` describes it for screen readers. */
 export function CountLink({ count, what }: { count: Count | undefined; what: string }) {
   if (!count) return "…";
-  const text = `${number(count.value)}${count.atLeast ? "+" : ""}`;
+  const text = `${formatNumber(count.value)}${count.atLeast ? "+" : ""}`;
   return (
     <Link to={count.to} className="plain-link" aria-label={`${text} ${what}`}>
       {text}
@@ -50,14 +50,15 @@ export function CountLink({ count, what }: { count: Count | undefined; what: str
 }
 
 /** The relative change, if there is one. It is `neutral` where more is not better. */
-export function Change({ now, before, neutral }: { now: bigint; before: bigint; neutral?: boolean }) {
+export function RelativeChange({ now, before, neutral }: { now: bigint; before: bigint; neutral?: boolean }) {
   if (now === before || before === 0n) return null;
   const isUp = now > before;
   return (
     <>
       <span className={style.change} data-tone={neutral ? undefined : isUp ? "good" : "bad"}>
         <span aria-hidden>{isUp ? "↑" : "↓"}</span>
-        <Spoken>{isUp ? "up" : "down"}</Spoken> {percent(isUp ? now - before : before - now, before)}
+        <ScreenReaderText>{isUp ? "up" : "down"}</ScreenReaderText>{" "}
+        {formatPercent(isUp ? now - before : before - now, before)}
       </span>{" "}
     </>
   );
@@ -71,7 +72,7 @@ interface FigureProps {
 }
 
 /** A headline number. */
-export function Figure({ title, count, chart, children }: FigureProps) {
+export function HeadlineMetric({ title, count, chart, children }: FigureProps) {
   return (
     <div className={style.figure}>
       <span>{title}</span>
@@ -89,8 +90,8 @@ export function Figure({ title, count, chart, children }: FigureProps) {
 export function InProgress({ journeys }: { journeys: readonly JourneyInfo[] }) {
   const value = journeys.reduce((sum, { active }) => sum + active, 0n);
   return (
-    <Figure title="In progress" count={{ value, to: { page: "executions", filter: inside } }}>
-      now, in {many(journeys.filter(({ active }) => active > 0n).length, "journey")}
-    </Figure>
+    <HeadlineMetric title="In progress" count={{ value, to: { page: "executions", filter: inProgressFilter } }}>
+      now, in {pluralise(journeys.filter(({ active }) => active > 0n).length, "journey")}
+    </HeadlineMetric>
   );
 }

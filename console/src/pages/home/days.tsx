@@ -1,21 +1,29 @@
 // The last 7, 30 or 90 days: headline numbers, their trend, and emails.
-import { type Column, Notice, Panel, Quiet, Waiting } from "../../components";
-import { Areas, Key } from "../../components/chart/areas";
+import { type Column, Notice, Panel, MutedText, LoadingSkeleton } from "../../components";
+import { AreaChart, LegendKey } from "../../components/chart/areas";
 import { SegmentBar, Sparkline } from "../../components/chart/small";
 import { EntryTrend } from "../../components/journey-cells";
-import { many, number, percent } from "../../format/numbers";
-import { clockTime, date, dayKey, moment, parseDay, toDate } from "../../format/times";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import { clockTime, formatDate, dayKey, formatDateTime, parseDay, toDate } from "../../format/times";
 import type { JourneyInfo } from "../../api";
 import {
   countedDays,
-  countIn,
-  type Daily,
+  periodCount,
+  type DailyCountsResponse,
   type DailyMeasure,
   type DailyPeriod,
-  importedIn,
+  importedMessageSummary,
   isComplete,
 } from "../../api/analytics/daily";
-import { Change, type Count, countedJourneys, CountLink, Figure, InProgress, recordsIn } from "./counts";
+import {
+  RelativeChange,
+  type Count,
+  countedJourneys,
+  CountLink,
+  HeadlineMetric,
+  InProgress,
+  recordsForMeasure,
+} from "./counts";
 import style from "./home.module.css";
 
 const measures = [
@@ -25,14 +33,19 @@ const measures = [
 ] as const;
 
 /** Exits are not charted, because their line would obscure entries and conversions. */
-const charted = measures.filter(({ measure }) => measure !== "exited");
+const chartedMeasures = measures.filter(({ measure }) => measure !== "exited");
 
 type Measure = (typeof measures)[number]["measure"];
 
 /** Whether a boundary is at local midnight. The server counts by UTC hour, so it never is in zones such as India's. */
 const isMidnight = (at: bigint) => parseDay(dayKey(at))?.getTime() === toDate(at).getTime();
 
-function countOf(all: Daily, period: DailyPeriod | undefined, measure: Measure, journey?: string): Count | undefined {
+function countOf(
+  all: DailyCountsResponse,
+  period: DailyPeriod | undefined,
+  measure: Measure,
+  journey?: string,
+): Count | undefined {
   if (!period) return undefined;
   const { from, to } = period;
   const span =
@@ -40,29 +53,35 @@ function countOf(all: Daily, period: DailyPeriod | undefined, measure: Measure, 
       ? `${dayKey(from)}..${dayKey(to - 1n)}`
       : `${toDate(from).toISOString()}..${toDate(to).toISOString()}`;
   return {
-    value: countIn(period, measure, journey),
-    to: recordsIn(span, measure, countedJourneys([all.current, all.previous], journey)),
+    value: periodCount(period, measure, journey),
+    to: recordsForMeasure(span, measure, countedJourneys([all.current, all.previous], journey)),
     atLeast: !isComplete(all, period),
   };
 }
 
-const seriesOf = (all: Daily, measure: DailyMeasure, journey?: string) =>
-  countedDays(all).map((day) => Number(countIn(day, measure, journey)));
+const seriesOf = (all: DailyCountsResponse, measure: DailyMeasure, journey?: string) =>
+  countedDays(all).map((day) => Number(periodCount(day, measure, journey)));
 
-export function daysLabel(all: Daily | undefined): string | undefined {
+export function daysLabel(all: DailyCountsResponse | undefined): string | undefined {
   if (!all?.current) return undefined;
   const { from, to } = all.current;
   const start = isMidnight(from) ? "" : `, with days starting at ${clockTime(from)}`;
-  return `${date(from)} to ${date(to - 1n)} (${all.timeZone}${start})`;
+  return `${formatDate(from)} to ${formatDate(to - 1n)} (${all.timeZone}${start})`;
 }
 
-export function DayFigures({ all, journeys }: { all: Daily | undefined; journeys: readonly JourneyInfo[] }) {
+export function DayMetrics({
+  all,
+  journeys,
+}: {
+  all: DailyCountsResponse | undefined;
+  journeys: readonly JourneyInfo[];
+}) {
   return (
     <>
       <div className={style.figures}>
         <InProgress journeys={journeys} />
         {measures.map(({ measure, name, colour }) => (
-          <Figure
+          <HeadlineMetric
             key={measure}
             title={name}
             count={all && countOf(all, all.current, measure)}
@@ -70,30 +89,30 @@ export function DayFigures({ all, journeys }: { all: Daily | undefined; journeys
           >
             {all && isComplete(all, all.previous) && (
               <>
-                <Change
-                  now={countIn(all.current, measure)}
-                  before={countIn(all.previous, measure)}
+                <RelativeChange
+                  now={periodCount(all.current, measure)}
+                  before={periodCount(all.previous, measure)}
                   neutral={measure === "exited"}
                 />
                 vs <CountLink count={countOf(all, all.previous, measure)} what={`${measure} in the period before`} /> in
                 the previous {all.days.length} days
               </>
             )}
-          </Figure>
+          </HeadlineMetric>
         ))}
       </div>
       {all && !isComplete(all, all.current) && (
         <Notice tone="warn">
           {all.missingShards.length > 0
-            ? `These numbers are incomplete because ${many(all.missingShards.length, "shard is", "shards are")} unavailable.`
-            : `Daily counts start on ${moment(all.completeSince)}, when the cluster was upgraded. “This week” also covers earlier activity.`}
+            ? `These numbers are incomplete because ${pluralise(all.missingShards.length, "shard is", "shards are")} unavailable.`
+            : `Daily counts start on ${formatDateTime(all.completeSince)}, when the cluster was upgraded. “This week” also covers earlier activity.`}
         </Notice>
       )}
     </>
   );
 }
 
-export function DayTrend({ all }: { all: Daily | undefined }) {
+export function DayTrend({ all }: { all: DailyCountsResponse | undefined }) {
   const days = all ? countedDays(all) : [];
   return (
     <Panel
@@ -101,22 +120,22 @@ export function DayTrend({ all }: { all: Daily | undefined }) {
       flush
       beside={
         <span className={style.keys}>
-          {charted.map(({ name, colour }) => (
-            <Key key={name} colour={colour}>
+          {chartedMeasures.map(({ name, colour }) => (
+            <LegendKey key={name} colour={colour}>
               {name}
-            </Key>
+            </LegendKey>
           ))}
         </span>
       }
     >
-      {!all && <Waiting lines={8} />}
+      {!all && <LoadingSkeleton lines={8} />}
       {all && (
-        <Areas
-          label={`Entries and conversions on each of the last ${many(days.length, "day")}`}
-          places={days.map(({ from }) => date(from))}
-          series={charted.map(({ measure, name }) => ({ name, values: seriesOf(all, measure) }))}
-          colours={charted.map(({ colour }) => colour)}
-          words={number}
+        <AreaChart
+          label={`Entries and conversions on each of the last ${pluralise(days.length, "day")}`}
+          places={days.map(({ from }) => formatDate(from))}
+          series={chartedMeasures.map(({ measure, name }) => ({ name, values: seriesOf(all, measure) }))}
+          colours={chartedMeasures.map(({ colour }) => colour)}
+          words={formatNumber}
           partial={days.map((day, at) => at === days.length - 1 || !isComplete(all, day))}
         />
       )}
@@ -130,45 +149,47 @@ const emailMeasures = [
   ["clicked", "Clicked"],
 ] as const;
 
-export function Emails({ all }: { all: Daily }) {
-  const sent = countIn(all.current, "sent");
-  const { skipped, since } = importedIn(all);
+export function Emails({ all }: { all: DailyCountsResponse }) {
+  const sent = periodCount(all.current, "sent");
+  const { skipped, since } = importedMessageSummary(all);
   // Entries reach further back than emails do if they were imported.
-  const sentBefore = all.days.some((day) => since !== undefined && day.to <= since && countIn(day, "sent") > 0n);
+  const sentBefore = all.days.some((day) => since !== undefined && day.to <= since && periodCount(day, "sent") > 0n);
   const startsLate = since !== undefined && since > (all.current?.from ?? 0n) && !sentBefore;
   return (
     <Panel
       title="Emails"
-      beside={<Quiet>{startsLate ? `Since ${moment(since)}` : `Last ${all.days.length} days`}</Quiet>}
+      beside={<MutedText>{startsLate ? `Since ${formatDateTime(since)}` : `Last ${all.days.length} days`}</MutedText>}
     >
       <dl className={style.emails}>
         {emailMeasures.map(([measure, name]) => {
-          const count = countIn(all.current, measure);
+          const count = periodCount(all.current, measure);
           // An email from before the period can be opened in it, so a share could exceed the whole.
           const hasShare = measure !== "sent" && sent > 0n && count <= sent;
           return (
             <div key={measure}>
               <dt>{name}</dt>
               <dd>
-                <strong>{number(count)}</strong> {hasShare && <Quiet>{percent(count, sent)}</Quiet>}
+                <strong>{formatNumber(count)}</strong> {hasShare && <MutedText>{formatPercent(count, sent)}</MutedText>}
                 <SegmentBar
                   segments={[
                     { key: "part", value: Number(count), colour: "var(--in-progress)" },
                     { key: "rest", value: Number(sent - count), colour: "var(--line)" },
                   ]}
                 />
-                {isComplete(all, all.previous) && <Change now={count} before={countIn(all.previous, measure)} />}
+                {isComplete(all, all.previous) && (
+                  <RelativeChange now={count} before={periodCount(all.previous, measure)} />
+                )}
               </dd>
             </div>
           );
         })}
       </dl>
-      {startsLate && <p className={style.note}>Imported history skipped {many(skipped, "earlier message")}.</p>}
+      {startsLate && <p className={style.note}>Imported history skipped {pluralise(skipped, "earlier message")}.</p>}
     </Panel>
   );
 }
 
-export const dayColumns = (all: Daily | undefined): Column<JourneyInfo>[] => [
+export const dayColumns = (all: DailyCountsResponse | undefined): Column<JourneyInfo>[] => [
   {
     key: "entered",
     title: "Entered",

@@ -1,9 +1,9 @@
 // Where the cluster's email goes, and whether it is getting there.
 import { Link } from "../../routing";
-import { Panel, Quiet, Tag, Time } from "../../components";
-import { number } from "../../format/numbers";
-import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useAnswer, useRead } from "../../api";
-import { relayOf, type RelaySummary } from "../../api/messaging/relay";
+import { Panel, MutedText, Tag, Time } from "../../components";
+import { formatNumber } from "../../format/numbers";
+import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useApiQuery, useRead } from "../../api";
+import { summariseRelay, type RelaySummary } from "../../api/messaging/relay";
 import { useSession } from "../../api/access/session";
 import { Templates } from "../../api/messaging/templates";
 import style from "./home.module.css";
@@ -17,9 +17,9 @@ export type Delivery =
 export function useDelivery(workspace: string, journeys: readonly JourneyInfo[]): Delivery | undefined {
   const status = useRead(Cluster.method.getStatus, {}).data;
   const inbox = useRead(Templates.method.listInbox, { workspace, limit: 1 }, { every: false }).data;
-  const relay = status && relayOf(status);
+  const relay = status && summariseRelay(status);
   const live = journeys.filter(({ state }) => state !== JourneyState.DROPPED);
-  const senders = useAnswer(
+  const senders = useApiQuery(
     ["email senders", workspace, live.map(({ name, liveVersion }) => `${name} ${liveVersion}`)],
     async (signal) => {
       const found: JourneyInfo[] = [];
@@ -52,12 +52,12 @@ function Relay({ relay: { urls, sent, bounced, waiting, failure } }: { relay: Re
       <code>{urls.join(", ")}</code>
       {waiting > 0n && (
         <span>
-          <b>{number(waiting)}</b> due to be sent
+          <b>{formatNumber(waiting)}</b> due to be sent
         </span>
       )}
       <span>
-        <b>{number(sent)}</b> sent and <b>{number(bounced)}</b> bounced{" "}
-        <Quiet>since the last restart, in all workspaces</Quiet>
+        <b>{formatNumber(sent)}</b> sent and <b>{formatNumber(bounced)}</b> bounced{" "}
+        <MutedText>since the last restart, in all workspaces</MutedText>
       </span>
     </>
   );

@@ -1,25 +1,25 @@
 // The overview: how the journeys are doing, and anything that needs attention.
 import { lazy, Suspense } from "react";
-import { go, type HomePeriod, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, type HomePeriod, Link, type WorkspaceRoute } from "../../routing";
 import {
-  Choice,
+  ChoiceGroup,
   type Column,
-  Empty,
+  EmptyState,
   ErrorBox,
   Explanation,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
 } from "../../components";
 import { ConversionRate, StageBar } from "../../components/journey-cells";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 import {
-  endsOf,
-  ratedOf,
+  countEnds,
+  conversionDenominator,
   type JourneyInfo,
   Journeys,
   JourneyState,
@@ -28,16 +28,16 @@ import {
   useReports,
 } from "../../api";
 import { useCan } from "../../api/access/can";
-import { useDaily } from "../../api/analytics/daily";
+import { useDailyCounts } from "../../api/analytics/daily";
 import { useIsSample } from "../../api/journeys/sample";
-import { inside } from "./counts";
-import { dayColumns, DayFigures, daysLabel, DayTrend, Emails } from "./days";
+import { inProgressFilter } from "./counts";
+import { dayColumns, DayMetrics, daysLabel, DayTrend, Emails } from "./days";
 import { EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
-import { comparison, useWeeks, weekColumns, WeekFigures, weekLabel } from "./week";
+import { COMPARISON_LABEL, useWeeks, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
-const Attention = lazy(() => import("./attention"));
+const AttentionPanel = lazy(() => import("./attention"));
 const Checklist = lazy(() => import("./checklist"));
 const PathsThisWeek = lazy(() => import("./week-paths"));
 const Trend = lazy(() => import("./trend"));
@@ -76,7 +76,7 @@ const columnsAround = (ofPeriod: Column<JourneyInfo>[], reports: Reports): Colum
     title: "In progress",
     number: true,
     render: ({ name, active }) => (
-      <Link to={{ page: "executions", filter: { journey: [name], ...inside } }}>{number(active)}</Link>
+      <Link to={{ page: "executions", filter: { journey: [name], ...inProgressFilter } }}>{formatNumber(active)}</Link>
     ),
   },
   {
@@ -104,7 +104,7 @@ const columnsAround = (ofPeriod: Column<JourneyInfo>[], reports: Reports): Colum
               newest: true,
             }}
           >
-            <ConversionRate converted={endsOf(report).converted} entered={ratedOf(report)} />
+            <ConversionRate converted={countEnds(report).converted} entered={conversionDenominator(report)} />
           </Link>
         )
       );
@@ -124,7 +124,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
   const seesReports = useCan("reports.read");
   const seesRecords = useCan("executions.read");
   const chosen = place.period ?? "30d";
-  const daily = useDaily(workspace, chosen === "week" ? 30 : Number.parseInt(chosen), chosen !== "week");
+  const daily = useDailyCounts(workspace, chosen === "week" ? 30 : Number.parseInt(chosen), chosen !== "week");
   // A cluster whose upgrade is not finished has no daily counts.
   const lacksDays = !seesReports || (daily.data === undefined && daily.error?.passing === false);
   const byWeek = seesRecords && (chosen === "week" || (lacksDays && place.period === undefined));
@@ -138,7 +138,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
   const hasNumbers = journeys.length > 0 && !isNew;
   const attention = (
     <Suspense>
-      <Attention workspace={workspace} delivery={delivery} />
+      <AttentionPanel workspace={workspace} delivery={delivery} />
     </Suspense>
   );
   const columns = columnsAround(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], reports);
@@ -158,18 +158,18 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
       actions={
         hasNumbers &&
         seesReports && (
-          <Choice
+          <ChoiceGroup
             label="Period"
             value={byWeek ? "week" : chosen}
             options={periods.filter(([period]) => seesRecords || period !== "week")}
-            choose={(period) => go({ ...place, period }, true)}
+            choose={(period) => navigate({ ...place, period }, true)}
           />
         )
       }
     >
       {!seesJourneys && (
         <Panel>
-          <Empty title="Welcome">The navigation lists the pages that you have access to.</Empty>
+          <EmptyState title="Welcome">The navigation lists the pages that you have access to.</EmptyState>
         </Panel>
       )}
       {isNew && (
@@ -177,8 +177,8 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
           <Checklist workspace={workspace} journeys={journeys} />
         </Suspense>
       )}
-      {hasNumbers && byWeek && <WeekFigures workspace={workspace} all={weeks.data} journeys={journeys} />}
-      {hasNumbers && byDay && <DayFigures all={daily.data} journeys={journeys} />}
+      {hasNumbers && byWeek && <WeekMetrics workspace={workspace} all={weeks.data} journeys={journeys} />}
+      {hasNumbers && byDay && <DayMetrics all={daily.data} journeys={journeys} />}
       {hasNumbers && (byWeek || byDay) && !counts.data && counts.error && (
         <ErrorBox error={counts.error} again={counts.again} />
       )}
@@ -194,8 +194,8 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
         (read.data ?? read.error) && attention
       )}
       {seesJourneys && !(read.data && journeys.length === 0) && (
-        <Panel title="Journeys" flush beside={byWeek && <Quiet>{comparison}</Quiet>}>
-          <Shown read={read}>
+        <Panel title="Journeys" flush beside={byWeek && <MutedText>{COMPARISON_LABEL}</MutedText>}>
+          <ReadResult read={read}>
             {() => (
               <Table
                 caption="Journeys"
@@ -204,7 +204,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
                 keyOf={(journey) => journey.name}
               />
             )}
-          </Shown>
+          </ReadResult>
         </Panel>
       )}
       {byWeek && weeks.data && (

@@ -1,9 +1,9 @@
 // Offers to record every signal in a workspace that was not created in the console, such as the default one.
 import { useState } from "react";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { useSession } from "../../api/access/session";
 import { useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
-import { Button, ErrorBox, Quiet, useWrite } from "../../components";
+import { Button, ErrorBox, MutedText, useWrite } from "../../components";
 import { RecordingCheck } from "../../components/recording-check";
 import { myName } from "../../format/me";
 import style from "./home.module.css";
@@ -13,7 +13,7 @@ export function RecordingOffer({ workspace }: { workspace: string }) {
   const isOff = useWorkspace(workspace).data?.workspace?.recordEverything === false;
   const [recordEverything, setRecordEverything] = useState(true);
   const { submit, busy, done, error } = useWrite(async () => {
-    await change(Workspaces.method.update, { workspace, settings: { recordEverything }, actor: myName() });
+    await callWrite(Workspaces.method.update, { workspace, settings: { recordEverything }, actor: myName() });
     await refreshAll();
   });
   if (done) {
@@ -32,7 +32,7 @@ export function RecordingOffer({ workspace }: { workspace: string }) {
         <Button type="submit" disabled={busy}>
           Confirm
         </Button>{" "}
-        <Quiet>Off until you confirm.</Quiet>
+        <MutedText>Off until you confirm.</MutedText>
       </div>
     </form>
   );

@@ -1,8 +1,8 @@
 // Entries, exits and conversions in each of the last weeks, across all journeys.
 import { Panel } from "../../components";
-import { Lines } from "../../components/chart/lines";
-import { number } from "../../format/numbers";
-import { date } from "../../format/times";
+import { LineChart } from "../../components/chart/lines";
+import { formatNumber } from "../../format/numbers";
+import { formatDate } from "../../format/times";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import { countOf } from "./week";
 
@@ -20,11 +20,11 @@ export default function Trend({ all }: { all: CountByWeekResponse }) {
   const counts = measures.map(([measure]) => weeks.map((week) => countOf(all, week, measure)));
   return (
     <Panel title="Entries, exits and conversions per week" flush>
-      <Lines
+      <LineChart
         label={`Entries, exits and conversions in each of the last ${weeks.length} weeks, by the Monday that starts it`}
-        places={weeks.map(({ from }) => date(from))}
+        places={weeks.map(({ from }) => formatDate(from))}
         series={measures.map(([, name], at) => ({ name, values: counts[at]?.map(({ value }) => Number(value)) ?? [] }))}
-        words={number}
+        words={formatNumber}
         href={(series, at) => counts[series]?.[at]?.to}
         partial={weeks.length - 1}
       />

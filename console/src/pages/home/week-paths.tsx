@@ -1,33 +1,34 @@
 // The paths that started and ended this week, for each active path definition.
-import { Link, recordsOf } from "../../routing";
-import { type Column, Panel, Quiet, Shown, Table } from "../../components";
-import { micros, moment, toDate } from "../../format/times";
-import { call, useAnswer } from "../../api";
+import { Link, recordsRoute } from "../../routing";
+import { type Column, Panel, MutedText, ReadResult, Table } from "../../components";
+import { toMicros, formatDateTime, toDate } from "../../format/times";
+import { call, useApiQuery } from "../../api";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import type { Volume } from "../../api/path-reports";
 import { usePathDefinitions } from "../../api/analytics/paths";
 import { type Count, CountLink } from "./counts";
-import { comparison, type Pair, WeekCell } from "./week";
+import { COMPARISON_LABEL, type WeekComparison, WeekCell } from "./week";
 
 /** The most reports in one request. */
-const most = 50;
+const MAX_REPORTS_PER_REQUEST = 50;
 
 interface Row {
   name: string;
   title: string;
   error?: string;
   open?: Count;
-  entered?: Pair;
-  exited?: Pair;
+  entered?: WeekComparison;
+  exited?: WeekComparison;
 }
 
 type Range = Record<"from" | "to", string>;
 
-const describe = (range: Range | undefined) =>
-  range && `from ${moment(micros(Date.parse(range.from)))} to ${moment(micros(Date.parse(range.to)))}`;
+const describeRange = (range: Range | undefined) =>
+  range &&
+  `from ${formatDateTime(toMicros(Date.parse(range.from)))} to ${formatDateTime(toMicros(Date.parse(range.to)))}`;
 
-async function load(
+async function loadRows(
   workspace: string,
   definitions: PathDefinition[],
   ranges: Range[],
@@ -44,12 +45,12 @@ async function load(
     const { open, periods } = JSON.parse(response.report) as Volume;
     const count = (value: number | undefined, filter: object, label: string): Count => ({
       value: BigInt(value ?? 0),
-      to: recordsOf({ of: name, config: JSON.stringify({ ...now, filter: [filter] }), label }),
+      to: recordsRoute({ of: name, config: JSON.stringify({ ...now, filter: [filter] }), label }),
       atLeast: response.missingShards.length > 0,
     });
     const pair = (measure: "entered" | "exited", condition: string, verb: string) => {
       const during = (period: number) =>
-        count(periods[period]?.[measure], { [condition]: ranges[period] }, `${verb} ${describe(ranges[period])}`);
+        count(periods[period]?.[measure], { [condition]: ranges[period] }, `${verb} ${describeRange(ranges[period])}`);
       return { now: during(0), before: during(1) };
     };
     return {
@@ -69,7 +70,7 @@ const columns: Column<Row>[] = [
     main: true,
     render: ({ name, title, error }) => (
       <span>
-        <Link to={{ page: "paths", of: name }}>{title || name}</Link> {error && <Quiet>{error}</Quiet>}
+        <Link to={{ page: "paths", of: name }}>{title || name}</Link> {error && <MutedText>{error}</MutedText>}
       </span>
     ),
   },
@@ -95,12 +96,12 @@ const columns: Column<Row>[] = [
 
 export default function PathsThisWeek({ workspace, all }: { workspace: string; all: CountByWeekResponse }) {
   const definitions = usePathDefinitions(workspace).data?.definitions.filter(({ active }) => active) ?? [];
-  const shown = definitions.slice(0, most);
+  const shown = definitions.slice(0, MAX_REPORTS_PER_REQUEST);
   const periods = [all.weeks.at(-1), all.previousToDate].filter((period) => period !== undefined);
   const ranges = periods.map(({ from, to }) => ({ from: toDate(from).toISOString(), to: toDate(to).toISOString() }));
-  const read = useAnswer(
+  const read = useApiQuery(
     ["paths this week", workspace, shown.map(({ name, version }) => `${name} ${version}`), ranges],
-    (signal) => load(workspace, shown, ranges, signal),
+    (signal) => loadRows(workspace, shown, ranges, signal),
     { when: shown.length > 0, every: 60_000, keep: 2 },
   );
   if (shown.length === 0) return null;
@@ -109,15 +110,15 @@ export default function PathsThisWeek({ workspace, all }: { workspace: string; a
       title="Paths"
       flush
       beside={
-        <Quiet>
-          {definitions.length > most && `The first ${most} definitions. `}
-          {comparison}
-        </Quiet>
+        <MutedText>
+          {definitions.length > MAX_REPORTS_PER_REQUEST && `The first ${MAX_REPORTS_PER_REQUEST} definitions. `}
+          {COMPARISON_LABEL}
+        </MutedText>
       }
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {(rows) => <Table caption="Paths" columns={columns} rows={rows} keyOf={({ name }) => name} />}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

@@ -1,26 +1,26 @@
 // This week's numbers. Each links to the list of the records that it counts.
 import { type Column, Notice } from "../../components";
-import { many } from "../../format/numbers";
-import { date, dayKey, toDate, zoneName } from "../../format/times";
-import { call, Executions, type JourneyInfo, useAnswer, useCount } from "../../api";
+import { pluralise } from "../../format/numbers";
+import { formatDate, dayKey, toDate, zoneName } from "../../format/times";
+import { call, Executions, type JourneyInfo, useApiQuery, useCount } from "../../api";
 import { journeyTotal } from "../../api/analytics/daily";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
-  Change,
+  RelativeChange,
   type Count,
   countedJourneys,
   CountLink,
-  Figure,
+  HeadlineMetric,
   InProgress,
-  inside,
+  inProgressFilter,
   type Measure,
-  recordsIn,
+  recordsForMeasure,
 } from "./counts";
 import style from "./home.module.css";
 
 export function useWeeks(workspace: string, when: boolean) {
   const timeZone = zoneName();
-  return useAnswer(
+  return useApiQuery(
     ["weeks", workspace, timeZone],
     (signal) => call(Executions.method.countByWeek, { workspace, timeZone }, signal, 30_000),
     { every: 30_000, when },
@@ -35,42 +35,58 @@ export function countOf(all: CountByWeekResponse, period: PeriodCounts, measure:
       : `${dayKey(period.from)}..${dayKey(period.to - 1n)}`;
   return {
     value: journey === undefined ? journeyTotal(period.journeys, measure) : (period.journeys[journey]?.[measure] ?? 0n),
-    to: recordsIn(span, measure, countedJourneys([period, ...all.weeks], journey)),
+    to: recordsForMeasure(span, measure, countedJourneys([period, ...all.weeks], journey)),
     atLeast: all.atLeast,
   };
 }
 
 /** This week's count, and last week's up to the same moment. */
-export function pairOf(all: CountByWeekResponse | undefined, measure: Measure, journey?: string) {
+export function weekComparisonOf(all: CountByWeekResponse | undefined, measure: Measure, journey?: string) {
   const [week, before] = [all?.weeks.at(-1), all?.previousToDate];
   if (!all || !week || !before) return undefined;
   return { now: countOf(all, week, measure, journey), before: countOf(all, before, measure, journey) };
 }
 
-export interface Pair {
+export interface WeekComparison {
   now: Count;
   before: Count;
 }
 
-function Versus({ pair: { now, before }, what, neutral }: { pair: Pair; what: string; neutral: boolean }) {
+function VersusLastWeek({
+  pair: { now, before },
+  what,
+  neutral,
+}: {
+  pair: WeekComparison;
+  what: string;
+  neutral: boolean;
+}) {
   return (
     <>
-      {!now.atLeast && <Change now={now.value} before={before.value} neutral={neutral} />}
+      {!now.atLeast && <RelativeChange now={now.value} before={before.value} neutral={neutral} />}
       vs <CountLink count={before} what={`${what} by this time last week`} />
     </>
   );
 }
 
-export const comparison = "Compared with this time last week";
+export const COMPARISON_LABEL = "Compared with this time last week";
 
 /** A table cell with this week's count and its change. */
-export function WeekCell({ pair, what, neutral = false }: { pair: Pair | undefined; what: string; neutral?: boolean }) {
+export function WeekCell({
+  pair,
+  what,
+  neutral = false,
+}: {
+  pair: WeekComparison | undefined;
+  what: string;
+  neutral?: boolean;
+}) {
   return (
     <span className={style.cell}>
       <CountLink count={pair?.now} what={`${what} this week`} />
       {pair && (
         <small>
-          <Versus pair={pair} what={what} neutral={neutral} />
+          <VersusLastWeek pair={pair} what={what} neutral={neutral} />
         </small>
       )}
     </span>
@@ -79,7 +95,7 @@ export function WeekCell({ pair, what, neutral = false }: { pair: Pair | undefin
 
 export function weekLabel(all: CountByWeekResponse | undefined): string | undefined {
   const week = all?.weeks.at(-1);
-  return week && `This week is ${date(week.from)} to ${date(week.to - 1n)} (${all?.timeZone})`;
+  return week && `This week is ${formatDate(week.from)} to ${formatDate(week.to - 1n)} (${all?.timeZone})`;
 }
 
 interface FiguresProps {
@@ -88,8 +104,8 @@ interface FiguresProps {
   journeys: readonly JourneyInfo[];
 }
 
-export function WeekFigures({ workspace, all, journeys }: FiguresProps) {
-  const filter = { ...inside, overdue: ["yes"] };
+export function WeekMetrics({ workspace, all, journeys }: FiguresProps) {
+  const filter = { ...inProgressFilter, overdue: ["yes"] };
   const late = useCount(workspace, filter).data;
   const overdue: Count | undefined = late && {
     value: late.count,
@@ -97,15 +113,15 @@ export function WeekFigures({ workspace, all, journeys }: FiguresProps) {
     to: { page: "executions", filter },
   };
   const compared = (measure: Measure, title: string) => {
-    const pair = pairOf(all, measure);
+    const pair = weekComparisonOf(all, measure);
     return (
-      <Figure title={`${title} this week`} count={pair?.now}>
+      <HeadlineMetric title={`${title} this week`} count={pair?.now}>
         {pair && (
           <>
-            <Versus pair={pair} what={measure} neutral={measure === "exited"} /> by this time last week
+            <VersusLastWeek pair={pair} what={measure} neutral={measure === "exited"} /> by this time last week
           </>
         )}
-      </Figure>
+      </HeadlineMetric>
     );
   };
   return (
@@ -115,14 +131,15 @@ export function WeekFigures({ workspace, all, journeys }: FiguresProps) {
         {compared("entered", "Entered")}
         {compared("exited", "Exited")}
         {compared("converted", "Converted")}
-        <Figure title="Deadlines this week" count={pairOf(all, "due")?.now}>
+        <HeadlineMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
           <CountLink count={overdue} what="overdue" /> overdue,{" "}
           <CountLink count={all?.nextWeek && countOf(all, all.nextWeek, "due")} what="deadlines next week" /> next week
-        </Figure>
+        </HeadlineMetric>
       </div>
       {all && all.missingShards.length > 0 && (
         <Notice tone="warn">
-          These numbers are incomplete because {many(all.missingShards.length, "shard is", "shards are")} unavailable.
+          These numbers are incomplete because {pluralise(all.missingShards.length, "shard is", "shards are")}{" "}
+          unavailable.
         </Notice>
       )}
     </>
@@ -134,18 +151,20 @@ export const weekColumns = (all: CountByWeekResponse | undefined): Column<Journe
     key: "entered",
     title: "Entered this week",
     number: true,
-    render: ({ name }) => <WeekCell pair={pairOf(all, "entered", name)} what={`entered ${name}`} />,
+    render: ({ name }) => <WeekCell pair={weekComparisonOf(all, "entered", name)} what={`entered ${name}`} />,
   },
   {
     key: "exited",
     title: "Exited this week",
     number: true,
-    render: ({ name }) => <WeekCell pair={pairOf(all, "exited", name)} what={`exited ${name}`} neutral />,
+    render: ({ name }) => <WeekCell pair={weekComparisonOf(all, "exited", name)} what={`exited ${name}`} neutral />,
   },
   {
     key: "due",
     title: "Deadlines this week",
     number: true,
-    render: ({ name }) => <CountLink count={pairOf(all, "due", name)?.now} what={`deadlines in ${name} this week`} />,
+    render: ({ name }) => (
+      <CountLink count={weekComparisonOf(all, "due", name)?.now} what={`deadlines in ${name} this week`} />
+    ),
   },
 ];

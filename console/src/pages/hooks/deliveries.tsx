@@ -1,20 +1,20 @@
 // A hook's recent deliveries, and what became of their events.
 import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
-import { Choice, type Column, Empty, Panel, Quiet, Table, Tag, Time } from "../../components";
+import { ChoiceGroup, type Column, EmptyState, Panel, MutedText, Table, Tag, Time } from "../../components";
 import { jsonText } from "../../api";
 import type { Delivery, DeliveryEvent, GetHookResponse, HookCount } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
 import { outcomeOf } from "./outcomes";
 
 /** Parses `email=ann@example.org`. */
-function customerOf(text: string): Identifier | undefined {
+function parseCustomer(text: string): Identifier | undefined {
   const cut = text.indexOf("=");
   return cut > 0 ? { name: text.slice(0, cut), value: text.slice(cut + 1) } : undefined;
 }
 
 /** The results of an accepted signal. */
-const fates: Record<string, string> = {
+const signalResults: Record<string, string> = {
   moved: "moved the customer",
   started: "started a journey",
   recorded: "recorded; no stage change",
@@ -67,13 +67,13 @@ function Outcome({ delivery: { said, counts, events } }: { delivery: Delivery })
   const { words, tone } = outcomeOf(counts[0]?.outcome ?? "accepted");
   const note = events[0]?.message;
   const isExplained = ["ignored", "waiting"].includes(counts[0]?.outcome ?? "");
-  const detail = tone === "quiet" && !isExplained ? "" : (fates[said] ?? said);
+  const detail = tone === "quiet" && !isExplained ? "" : (signalResults[said] ?? said);
   return (
     <div className={style.outcome}>
       <span>
         {tone !== "good" && <Tag tone={tone}>{detail === "" ? words : `${words}:`}</Tag>} {detail}
       </span>
-      {note !== undefined && note !== said && <Quiet>{note}</Quiet>}
+      {note !== undefined && note !== said && <MutedText>{note}</MutedText>}
     </div>
   );
 }
@@ -102,7 +102,7 @@ const columns: Column<Delivery>[] = [
     key: "customer",
     title: "Customer",
     render: ({ customer: text }) => {
-      const customer = customerOf(text);
+      const customer = parseCustomer(text);
       return customer && <Link to={{ page: "customer", customer }}>{customer.value}</Link>;
     },
   },
@@ -132,7 +132,7 @@ export function Deliveries({ hook }: { hook: GetHookResponse }) {
     <Panel
       title="Recent deliveries"
       flush
-      beside={hook.deliveries.length > 0 && <Choice label="Show" value={list} options={lists} choose={setList} />}
+      beside={hook.deliveries.length > 0 && <ChoiceGroup label="Show" value={list} options={lists} choose={setList} />}
     >
       {rows.length > 0 ? (
         <Table
@@ -142,9 +142,9 @@ export function Deliveries({ hook }: { hook: GetHookResponse }) {
           keyOf={({ at, customer, status }) => `${at} ${customer} ${status}`}
         />
       ) : list === "failures" ? (
-        <Empty title="No failures">The last 32 deliveries with a rejected event appear here.</Empty>
+        <EmptyState title="No failures">The last 32 deliveries with a rejected event appear here.</EmptyState>
       ) : (
-        <Empty title="No deliveries yet">The last 32 deliveries appear here with their outcome.</Empty>
+        <EmptyState title="No deliveries yet">The last 32 deliveries appear here with their outcome.</EmptyState>
       )}
     </Panel>
   );

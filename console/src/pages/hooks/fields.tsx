@@ -1,9 +1,9 @@
 // Form fields that every kind of hook has.
 import { TextField } from "../../components";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 
 /** Splits a comma-separated list. */
-export const listOf = (text: string) =>
+export const splitCommaList = (text: string) =>
   text
     .split(",")
     .map((one) => one.trim())
@@ -24,6 +24,6 @@ export const NameField = ({ name, set, taken }: NameProps) => (
     hint="Lowercase letters, digits, underscores"
     error={taken.includes(name.trim()) ? "A webhook or write key with this name already exists." : undefined}
     data-first
-    {...bind(name, set)}
+    {...bindInput(name, set)}
   />
 );

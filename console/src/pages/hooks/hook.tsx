@@ -1,13 +1,24 @@
 // One hook: its address, and what became of what arrived there.
 import { useState } from "react";
-import { go } from "../../routing";
-import { Button, Check, Command, Decision, Notice, Panel, Quiet, Shown, Time, useWho } from "../../components";
-import { change, jsonText, refreshAll, useRead } from "../../api";
+import { navigate } from "../../routing";
+import {
+  Button,
+  Checkbox,
+  CopyableCommand,
+  ConfirmDialog,
+  Notice,
+  Panel,
+  MutedText,
+  ReadResult,
+  Time,
+  useActorFields,
+} from "../../components";
+import { callWrite, jsonText, refreshAll, useRead } from "../../api";
 import { type GetHookResponse, type Hook, Hooks } from "../../api/integrations/hooks";
 import { Counts, Deliveries } from "./deliveries";
 import style from "./hooks.module.css";
 import { KeptEvents } from "./kept";
-import { verifies } from "./outcomes";
+import { verifiesSignature } from "./outcomes";
 import { PutHook } from "./put";
 import { PutDocument } from "./put-document";
 import { formHtml, PutForm } from "./put-form";
@@ -21,18 +32,18 @@ interface NamedProps {
   close: () => void;
 }
 
-function Renew({ workspace, name, isKey, close }: NamedProps) {
+function RenewDialog({ workspace, name, isKey, close }: NamedProps) {
   const noun = isKey ? "key" : "URL";
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [now, setNow] = useState(false);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Regenerate the ${noun} of ${name}`}
       verb={`Regenerate ${noun}`}
       danger={now}
       needs={who.needs}
       close={close}
-      act={() => change(Hooks.method.renew, { workspace, name, now, actor: who.actor() }).finally(refreshAll)}
+      act={() => callWrite(Hooks.method.renew, { workspace, name, now, actor: who.actor() }).finally(refreshAll)}
       done={`${name} has a new ${noun}`}
     >
       <p>
@@ -40,37 +51,37 @@ function Renew({ workspace, name, isKey, close }: NamedProps) {
           ? `Requests with the old ${noun} are rejected immediately.`
           : `The old ${noun} keeps working for one day, so you have time to update the sender.`}
       </p>
-      <Check
+      <Checkbox
         label={`Revoke the old ${noun} now`}
         hint={`Use this if the ${noun} has leaked.`}
         checked={now}
         onChange={({ target }) => setNow(target.checked)}
       />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Delete({ workspace, name, isKey, close }: NamedProps) {
+function DeleteDialog({ workspace, name, isKey, close }: NamedProps) {
   const noun = isKey ? "write key" : "webhook";
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${noun} ${name}`}
       verb={`Delete ${noun}`}
       danger
       needs={who.needs}
       close={close}
       act={async () => {
-        await change(Hooks.method.delete, { workspace, name, actor: who.actor() });
-        go({ page: "hooks" });
+        await callWrite(Hooks.method.delete, { workspace, name, actor: who.actor() });
+        navigate({ page: "hooks" });
         void refreshAll();
       }}
       done={`Deleted ${noun} ${name}`}
     >
       <p>Its requests will be rejected. A new one with the same name gets a different {isKey ? "key" : "URL"}.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -85,28 +96,28 @@ function Address({ hook }: { hook: GetHookResponse }) {
         </Notice>
       ))}
       <h3 className={style.legend}>{isKey ? "Host" : form ? "Form URL" : "Webhook URL"}</h3>
-      <Command what={isKey ? "the host" : "the URL"}>{hook.address}</Command>
+      <CopyableCommand what={isKey ? "the host" : "the URL"}>{hook.address}</CopyableCommand>
       {form && (
         <>
           <h3 className={style.legend}>HTML for your website</h3>
-          <Command what="the HTML">{formHtml(hook.address, form.fields)}</Command>
-          <Quiet>
+          <CopyableCommand what="the HTML">{formHtml(hook.address, form.fields)}</CopyableCommand>
+          <MutedText>
             To subscribe people to a topic, have your journey email them a link to <code>subscribe:</code> followed by
             the topic’s ID, such as <code>subscribe:newsletter</code>.
-          </Quiet>
+          </MutedText>
         </>
       )}
       {isKey && <h3 className={style.legend}>Write key</h3>}
-      {isKey && <Command what="the write key">{hook.writeKey}</Command>}
+      {isKey && <CopyableCommand what="the write key">{hook.writeKey}</CopyableCommand>}
       {hook.oldUntil !== undefined && (
-        <Quiet>
+        <MutedText>
           The previous {isKey ? "key" : "URL"} works until <Time at={hook.oldUntil} />.
-        </Quiet>
+        </MutedText>
       )}
       {hook.secret !== "" && (
         <details>
           <summary>Signing secret</summary>
-          <Command what="the secret">{hook.secret}</Command>
+          <CopyableCommand what="the secret">{hook.secret}</CopyableCommand>
         </details>
       )}
       {hook.hook?.document && (
@@ -121,13 +132,13 @@ function Address({ hook }: { hook: GetHookResponse }) {
   );
 }
 
-function Edit(props: { workspace: string; hook: Hook; last: string; close: () => void }) {
+function EditDialog(props: { workspace: string; hook: Hook; last: string; close: () => void }) {
   if (props.hook.form) return <PutForm {...props} />;
   if (props.hook.writeKey) return <PutKey {...props} />;
   return props.hook.document === "" ? <PutHook {...props} /> : <PutDocument {...props} />;
 }
 
-export function OneHook({ workspace, name }: { workspace: string; name: string }) {
+export function HookDetails({ workspace, name }: { workspace: string; name: string }) {
   const read = useRead(Hooks.method.get, { workspace, name });
   const [open, setOpen] = useState<"renew" | "delete" | "test" | { hook: Hook; last: string }>();
   const close = () => setOpen(undefined);
@@ -145,7 +156,7 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
               <Button small onClick={() => setOpen({ hook, last })}>
                 Edit…{" "}
               </Button>
-              {!hook.check && !hook.form && !named.isKey && !verifies(hook.document) && (
+              {!hook.check && !hook.form && !named.isKey && !verifiesSignature(hook.document) && (
                 <Button small onClick={() => setOpen("test")}>
                   Send test payload…
                 </Button>
@@ -160,16 +171,16 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
           )
         }
       >
-        <Shown read={read}>{(one) => <Address hook={one} />}</Shown>
+        <ReadResult read={read}>{(one) => <Address hook={one} />}</ReadResult>
       </Panel>
       {hook && !named.isKey && <KeptEvents workspace={workspace} name={name} />}
       {read.data && <Deliveries hook={read.data} />}
-      {open === "renew" && <Renew {...named} />}
+      {open === "renew" && <RenewDialog {...named} />}
       {open === "test" && hook && read.data && (
         <TestPayload hook={hook} url={read.data.address} last={last} close={close} />
       )}
-      {open === "delete" && <Delete {...named} />}
-      {typeof open === "object" && <Edit workspace={workspace} {...open} close={close} />}
+      {open === "delete" && <DeleteDialog {...named} />}
+      {typeof open === "object" && <EditDialog workspace={workspace} {...open} close={close} />}
     </>
   );
 }

@@ -1,14 +1,25 @@
 // Incoming webhooks: the URLs at which other applications’ events become signals.
 import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../routing";
-import { AsCommand, Button, type Column, Empty, Menu, Page, Panel, Quiet, Shown, Table } from "../../components";
+import {
+  CliEquivalent,
+  Button,
+  type Column,
+  EmptyState,
+  Menu,
+  Page,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+} from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { OneHook } from "./hook";
+import { HookDetails } from "./hook";
 import { authenticationOf } from "./outcomes";
 import { PutHook } from "./put";
 import { PutDocument } from "./put-document";
@@ -19,28 +30,28 @@ import { PutKey } from "./put-key";
 const Name = ({ name }: { name: string }) =>
   useCan("signals.define") ? <Link to={{ page: "hooks", at: name }}>{name}</Link> : name;
 
-function TypeOf({ workspace, hook }: { workspace: string; hook: Hook }) {
+function HookSignalType({ workspace, hook }: { workspace: string; hook: Hook }) {
   const { name, type, typeAt, document, writeKey } = hook;
   const titles = useSignalTitles(workspace);
-  if (document !== "") return <Quiet>from its document</Quiet>;
+  if (document !== "") return <MutedText>from its document</MutedText>;
   if (writeKey)
     return (
       <span>
-        {type.replace(/\.+$/, "") || name}.<Quiet> + event name</Quiet>
+        {type.replace(/\.+$/, "") || name}.<MutedText> + event name</MutedText>
       </span>
     );
   if (typeAt === "") return <span title={type}>{titles.of(type)}</span>;
   return (
     <span>
       {type}
-      <Quiet>{type === "" ? `from ${typeAt}` : ` + ${typeAt}`}</Quiet>
+      <MutedText>{type === "" ? `from ${typeAt}` : ` + ${typeAt}`}</MutedText>
     </span>
   );
 }
 
 function identifiersOf({ customer, document, writeKey, form }: Hook) {
   if (form) return "email";
-  if (document !== "") return <Quiet>from its document</Quiet>;
+  if (document !== "") return <MutedText>from its document</MutedText>;
   if (writeKey) return `${writeKey.userId || "user_id"}, ${writeKey.anonymousId || "anonymous_id"}`;
   return customer.map(({ name, value }) => `${name} from ${value}`).join(", ");
 }
@@ -52,7 +63,7 @@ const columnsOf = (workspace: string): Column<Hook>[] => [
     main: true,
     render: ({ name }) => <Name name={name} />,
   },
-  { key: "type", title: "Signal type", render: (hook) => <TypeOf workspace={workspace} hook={hook} /> },
+  { key: "type", title: "Signal type", render: (hook) => <HookSignalType workspace={workspace} hook={hook} /> },
   { key: "customer", title: "Identifier", render: identifiersOf },
   { key: "check", title: "Authentication", render: authenticationOf },
 ];
@@ -72,7 +83,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
     <Page
       title="Incoming webhooks"
       named="Incoming webhooks"
-      beside={hooks.length > 0 && many(hooks.length, "webhook")}
+      beside={hooks.length > 0 && pluralise(hooks.length, "webhook")}
       actions={
         <>
           <Menu
@@ -97,10 +108,10 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       }
     >
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {() =>
             hooks.length === 0 ? (
-              <Empty
+              <EmptyState
                 title="No incoming webhooks yet"
                 action={
                   <Button look="primary" needs="signals.define" onClick={() => setOpen("fields")}>
@@ -110,7 +121,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
               >
                 An incoming webhook gives another application, such as a shop, a URL to post to. Each event becomes a
                 signal. Segment’s analytics libraries need only a write key.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table
                 caption="Incoming webhooks"
@@ -121,10 +132,10 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
               />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      {at !== undefined && <OneHook key={at} workspace={workspace} name={at} />}
-      <AsCommand>{at === undefined ? "sojourn hook list" : `sojourn hook show ${at}`}</AsCommand>
+      {at !== undefined && <HookDetails key={at} workspace={workspace} name={at} />}
+      <CliEquivalent>{at === undefined ? "sojourn hook list" : `sojourn hook show ${at}`}</CliEquivalent>
       {open === "fields" && <PutHook {...dialog} last="" />}
       {open === "document" && <PutDocument {...dialog} last="" />}
       {open === "form" && <PutForm {...dialog} />}

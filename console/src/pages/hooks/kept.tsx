@@ -1,12 +1,23 @@
 // The events that a hook has dropped, and those that wait for their record's customer.
 import { useId, useState } from "react";
-import { Button, type Column, Decision, Notice, Panel, Quiet, Shown, Table, Time, useWho } from "../../components";
-import { change, refreshAll, useAnswer, useRead } from "../../api";
-import { HookEvents, type KeptHookEvent, type Replayed, replayHook } from "../../api/integrations/hook-events";
-import { many, number } from "../../format/numbers";
+import {
+  Button,
+  type Column,
+  ConfirmDialog,
+  Notice,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+  Time,
+  useActorFields,
+} from "../../components";
+import { callWrite, refreshAll, useApiQuery, useRead } from "../../api";
+import { HookEvents, type KeptHookEvent, type ReplayTotals, replayHook } from "../../api/integrations/hook-events";
+import { pluralise, formatNumber } from "../../format/numbers";
 import style from "./hooks.module.css";
 
-interface Named {
+interface HookRef {
   workspace: string;
   name: string;
 }
@@ -27,7 +38,7 @@ const columns: Column<KeptHookEvent>[] = [
     render: ({ reason, events }) => (
       <div className={style.outcome}>
         {reason}
-        {events > 1 && <Quiet>{many(events, "event")} in this request</Quiet>}
+        {events > 1 && <MutedText>{pluralise(events, "event")} in this request</MutedText>}
       </div>
     ),
   },
@@ -49,13 +60,13 @@ function Events({ caption, rows }: { caption: string; rows: KeptHookEvent[] }) {
   return <Table caption={caption} columns={columns} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
 }
 
-function Forecast({ delivered, skipped, failed, reasons, oldestAt, starts }: Replayed) {
+function ReplayForecast({ delivered, skipped, failed, reasons, oldestAt, starts }: ReplayTotals) {
   return (
     <>
       <p>
-        With the current mapping, {many(delivered, "event")} will be sent. Each keeps its original time, and can start
-        journeys and send messages.
-        {skipped > 0n && ` ${many(skipped, "event")} will be removed, because the mapping now ignores them.`}
+        With the current mapping, {pluralise(delivered, "event")} will be sent. Each keeps its original time, and can
+        start journeys and send messages.
+        {skipped > 0n && ` ${pluralise(skipped, "event")} will be removed, because the mapping now ignores them.`}
       </p>
       {oldestAt !== undefined && (
         <p>
@@ -64,25 +75,25 @@ function Forecast({ delivered, skipped, failed, reasons, oldestAt, starts }: Rep
       )}
       {Object.entries(starts).map(([journey, count]) => (
         <Notice key={journey} tone="warn">
-          {many(count, "customer")} would start the journey {journey}.
+          {pluralise(count, "customer")} would start the journey {journey}.
         </Notice>
       ))}
       {failed > 0n && (
         <Notice tone="warn">
-          {many(failed, "event")} would fail again and will be kept: {reasons.join("; ")}
+          {pluralise(failed, "event")} would fail again and will be kept: {reasons.join("; ")}
         </Notice>
       )}
     </>
   );
 }
 
-function Replay({ workspace, name, close }: Named & { close: () => void }) {
-  const who = useWho({ why: false });
-  const forecast = useAnswer(["hook replay", useId()], () => replayHook({ workspace, name, dryRun: true }), {
+function ReplayDialog({ workspace, name, close }: HookRef & { close: () => void }) {
+  const who = useActorFields({ why: false });
+  const forecast = useApiQuery(["hook replay", useId()], () => replayHook({ workspace, name, dryRun: true }), {
     every: false,
   });
   return (
-    <Decision
+    <ConfirmDialog
       title={`Replay the dropped events of ${name}`}
       verb="Replay events"
       ready={forecast.data !== undefined && forecast.data.delivered + forecast.data.skipped > 0n}
@@ -91,31 +102,31 @@ function Replay({ workspace, name, close }: Named & { close: () => void }) {
       act={() => replayHook({ workspace, name, actor: who.actor() }).finally(() => void refreshAll())}
       done={`Replayed the dropped events of ${name}`}
     >
-      <Shown read={forecast}>{(replayed) => <Forecast {...replayed} />}</Shown>
+      <ReadResult read={forecast}>{(replayed) => <ReplayForecast {...replayed} />}</ReadResult>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Discard({ workspace, name, close }: Named & { close: () => void }) {
-  const who = useWho({ why: false });
+function DiscardDialog({ workspace, name, close }: HookRef & { close: () => void }) {
+  const who = useActorFields({ why: false });
   return (
-    <Decision
+    <ConfirmDialog
       title={`Discard the dropped events of ${name}`}
       verb="Discard events"
       danger
       needs={who.needs}
       close={close}
-      act={() => change(HookEvents.method.discard, { workspace, name, actor: who.actor() }).finally(refreshAll)}
+      act={() => callWrite(HookEvents.method.discard, { workspace, name, actor: who.actor() }).finally(refreshAll)}
       done={`Discarded the dropped events of ${name}`}
     >
       <p>They will be deleted, and can no longer be replayed.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function KeptEvents(hook: Named) {
+export function KeptEvents(hook: HookRef) {
   const { data } = useRead(HookEvents.method.get, hook);
   const [open, setOpen] = useState<"replay" | "discard">();
   const close = () => setOpen(undefined);
@@ -123,7 +134,7 @@ export function KeptEvents(hook: Named) {
     <>
       {data && data.dropped > 0n && (
         <Panel
-          title={`Dropped events (${number(data.dropped)})`}
+          title={`Dropped events (${formatNumber(data.dropped)})`}
           flush
           beside={
             <span className={style.buttons}>
@@ -140,12 +151,12 @@ export function KeptEvents(hook: Named) {
         </Panel>
       )}
       {data && data.waiting > 0n && (
-        <Panel title={`Waiting for a customer (${number(data.waiting)})`} flush>
+        <Panel title={`Waiting for a customer (${formatNumber(data.waiting)})`} flush>
           <Events caption="Latest waiting events" rows={data.latestWaiting} />
         </Panel>
       )}
-      {open === "replay" && <Replay {...hook} close={close} />}
-      {open === "discard" && <Discard {...hook} close={close} />}
+      {open === "replay" && <ReplayDialog {...hook} close={close} />}
+      {open === "discard" && <DiscardDialog {...hook} close={close} />}
     </>
   );
 }

@@ -25,12 +25,12 @@ export function outcomeOf(outcome: string): { words: string; tone: Tone } {
 }
 
 /** Whether the hook's document has a signature check. */
-export const verifies = (document: string) => /(?:^|[{,]\s*)["']?verify["']?\s*:/m.test(document);
+export const verifiesSignature = (document: string) => /(?:^|[{,]\s*)["']?verify["']?\s*:/m.test(document);
 
 export function authenticationOf({ check, document, writeKey, form }: Hook): string {
   if (form) return "Public form";
   if (writeKey) return writeKey.browser ? "Browser key" : "Server key";
-  if (document !== "") return verifies(document) ? "Verified by its document" : "None (secret URL)";
+  if (document !== "") return verifiesSignature(document) ? "Verified by its document" : "None (secret URL)";
   if (check === undefined) return "None (secret URL)";
   return check.header === "" ? "Standard Webhooks" : `HMAC in ${check.header}`;
 }

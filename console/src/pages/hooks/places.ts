@@ -1,19 +1,19 @@
 // Lists and resolves JSON pointers (RFC 6901) in a sample payload.
 
 /** The most pointers to suggest. */
-const most = 200;
+const MAX_SUGGESTED_POINTERS = 200;
 
-const part = (key: string) => key.replaceAll("~", "~0").replaceAll("/", "~1");
+const escapePointerSegment = (key: string) => key.replaceAll("~", "~0").replaceAll("/", "~1");
 
 /** The pointers in a sample payload, including those of objects and arrays. */
-export function placesOf(example: unknown): string[] {
+export function jsonPointersOf(example: unknown): string[] {
   const places: string[] = [];
   const open: (readonly [place: string, value: unknown])[] = [["", example]];
-  for (let next = open.shift(); next && places.length < most; next = open.shift()) {
+  for (let next = open.shift(); next && places.length < MAX_SUGGESTED_POINTERS; next = open.shift()) {
     const [place, value] = next;
     if (place !== "") places.push(place);
     if (typeof value !== "object" || value === null) continue;
-    for (const [key, inner] of Object.entries(value)) open.push([`${place}/${part(key)}`, inner]);
+    for (const [key, inner] of Object.entries(value)) open.push([`${place}/${escapePointerSegment(key)}`, inner]);
   }
   return places;
 }

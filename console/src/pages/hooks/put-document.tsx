@@ -1,14 +1,14 @@
 // Creates or edits a hook that a document defines, and previews its signals.
 import { useState } from "react";
-import { go } from "../../routing";
-import { Decision, Notice, Quiet, Tag, TextArea, TextField, useWho } from "../../components";
+import { navigate } from "../../routing";
+import { ConfirmDialog, Notice, MutedText, Tag, TextArea, TextField, useActorFields } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
-import { draftOf, SecretField } from "../../components/secret-field";
-import { bind } from "../../components/submit";
-import { change, jsonText, refreshAll, useRead, useSettled } from "../../api";
+import { secretDraftOf, SecretField } from "../../components/secret-field";
+import { bindInput } from "../../components/submit";
+import { callWrite, jsonText, refreshAll, useRead, useDebounced } from "../../api";
 import { type Hook, Hooks, type PreviewedEvent } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
-import { outcomeOf, verifies } from "./outcomes";
+import { outcomeOf, verifiesSignature } from "./outcomes";
 import { NameField, nameNeeds } from "./fields";
 
 const starter = `each: body
@@ -22,7 +22,7 @@ customer:
 const shownEvents = 10;
 
 /** Reads lines such as `X-Topic: orders/paid`. */
-const headersOf = (text: string) =>
+const parseHeaders = (text: string) =>
   Object.fromEntries(
     text.split("\n").flatMap((line) => {
       const cut = line.indexOf(":");
@@ -30,9 +30,9 @@ const headersOf = (text: string) =>
     }),
   );
 
-function Previewed({ event: { signal, outcome, message, optOuts } }: { event: PreviewedEvent }) {
+function EventPreview({ event: { signal, outcome, message, optOuts } }: { event: PreviewedEvent }) {
   const { words, tone } = outcomeOf(outcome);
-  const suppresses = optOuts.length > 0 && <Quiet>; suppresses {optOuts.join(", ")}</Quiet>;
+  const suppresses = optOuts.length > 0 && <MutedText>; suppresses {optOuts.join(", ")}</MutedText>;
   if (!signal)
     return (
       <li>
@@ -48,7 +48,7 @@ function Previewed({ event: { signal, outcome, message, optOuts } }: { event: Pr
           {signal.identifiers.length > 0 && " for "}
           {signal.identifiers.map(({ name, value }) => `${name} ${value}`).join(", ")}
           {suppresses}
-          {message !== "" && <Quiet>; {message}</Quiet>}
+          {message !== "" && <MutedText>; {message}</MutedText>}
         </summary>
         <pre>{`ID: ${signal.id}\n${jsonText(signal.data)}`}</pre>
       </details>
@@ -58,13 +58,13 @@ function Previewed({ event: { signal, outcome, message, optOuts } }: { event: Pr
 
 function Preview(props: { workspace: string; document: string; body: string; headers: string }) {
   const [document, body, headers] = [
-    useSettled(props.document, 400),
-    useSettled(props.body, 400),
-    useSettled(props.headers, 400),
+    useDebounced(props.document, 400),
+    useDebounced(props.body, 400),
+    useDebounced(props.headers, 400),
   ];
   const { data, error } = useRead(
     Hooks.method.preview,
-    { workspace: props.workspace, hook: { name: "preview", document }, body, headers: headersOf(headers) },
+    { workspace: props.workspace, hook: { name: "preview", document }, body, headers: parseHeaders(headers) },
     { every: false, when: document.trim() !== "", keep: 2 },
   );
   if (error) return <Notice tone="bad">{error.fields[0]?.description ?? error.detail ?? error.title}</Notice>;
@@ -77,11 +77,11 @@ function Preview(props: { workspace: string; document: string; body: string; hea
         {data.events.slice(0, shownEvents).map((event, at) => (
           // Events have only their position.
           // oxlint-disable-next-line react/no-array-index-key
-          <Previewed key={at} event={event} />
+          <EventPreview key={at} event={event} />
         ))}
       </ul>
-      {more > 0 && <Quiet>and {more} more</Quiet>}
-      {data.events.length === 0 && <Quiet>The sample has no events.</Quiet>}
+      {more > 0 && <MutedText>and {more} more</MutedText>}
+      {data.events.length === 0 && <MutedText>The sample has no events.</MutedText>}
     </section>
   );
 }
@@ -97,11 +97,11 @@ interface Props {
 }
 
 export function PutDocument({ workspace, hook, taken = [], last, close }: Props) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
   const [document, setDocument] = useState(hook?.document ?? starter);
   const secrets = useSecretFields(workspace);
-  const [secret, setSecret] = useState(draftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
+  const [secret, setSecret] = useState(secretDraftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
   const [body, setBody] = useState(last);
   const [headers, setHeaders] = useState("");
@@ -110,13 +110,13 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
     const { env, file } = await saving.locate(secret, "webhook_secret");
     const check = env + file === "" ? undefined : { secretEnv: env, secretFile: file };
     const next = { name: name.trim(), document, check, rate: Number(rate || 0) };
-    await change(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
     await saving.finish();
     void refreshAll();
-    go({ page: "hooks", at: next.name });
+    navigate({ page: "hooks", at: next.name });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={hook ? `Edit ${hook.name}` : "New webhook from a document"}
       verb={hook ? "Save" : "Create"}
       wide
@@ -136,7 +136,7 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
         value={document}
         onChange={({ target }) => setDocument(target.value)}
       />
-      {hook && verifies(hook.document) && !verifies(document) && (
+      {hook && verifiesSignature(hook.document) && !verifiesSignature(document) && (
         <Notice tone="warn">Without its verify section, anyone who knows the URL can send signals.</Notice>
       )}
       <SecretField
@@ -154,7 +154,7 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
           min={0}
           step="any"
           placeholder="100, or 10,000 if signed"
-          {...bind(rate, setRate)}
+          {...bindInput(rate, setRate)}
         />
       </div>
       <div className={style.pair}>
@@ -176,6 +176,6 @@ export function PutDocument({ workspace, hook, taken = [], last, close }: Props)
         />
       </div>
       <Preview workspace={workspace} document={document} body={body} headers={headers} />
-    </Decision>
+    </ConfirmDialog>
   );
 }

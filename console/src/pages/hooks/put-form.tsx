@@ -1,11 +1,11 @@
 // Creates or edits a public form.
 import { useState } from "react";
-import { go } from "../../routing";
-import { Decision, TextField, useWho } from "../../components";
-import { bind } from "../../components/submit";
-import { change, refreshAll } from "../../api";
+import { navigate } from "../../routing";
+import { ConfirmDialog, TextField, useActorFields } from "../../components";
+import { bindInput } from "../../components/submit";
+import { callWrite, refreshAll } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { listOf, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
 
 /** The HTML for a website. The server allows no markup in the names of fields. */
@@ -32,7 +32,7 @@ interface Props {
 }
 
 export function PutForm({ workspace, hook, taken = [], close }: Props) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
   const [type, setType] = useState(hook?.type ?? "newsletter.requested");
   const [fields, setFields] = useState(hook?.form?.fields.join(", ") ?? "");
@@ -41,18 +41,18 @@ export function PutForm({ workspace, hook, taken = [], close }: Props) {
   const [perSource, setPerSource] = useState(String(hook?.form?.perSource || ""));
   const act = async () => {
     const form = {
-      fields: listOf(fields),
+      fields: splitCommaList(fields),
       redirect: redirect.trim(),
       perAddress: Number(perAddress),
       perSource: Number(perSource),
     };
     const next = { name: name.trim(), type: type.trim(), form, rate: hook?.rate ?? 0 };
-    await change(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
     void refreshAll();
-    go({ page: "hooks", at: next.name });
+    navigate({ page: "hooks", at: next.name });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={hook ? `Edit ${hook.name}` : "New sign-up form"}
       verb={hook ? "Save" : "Create"}
       wide
@@ -68,15 +68,15 @@ export function PutForm({ workspace, hook, taken = [], close }: Props) {
         label="Thank-you page"
         placeholder="https://example.org/thanks"
         hint="Visitors go here after they submit the form."
-        {...bind(redirect, setRedirect)}
+        {...bindInput(redirect, setRedirect)}
       />
       <div className={style.pair}>
-        <TextField label="Signal type" hint="Start your journey with this signal." {...bind(type, setType)} />
+        <TextField label="Signal type" hint="Start your journey with this signal." {...bindInput(type, setType)} />
         <TextField
           label="Fields besides email"
           placeholder="first_name, company"
           hint="Separate them with commas."
-          {...bind(fields, setFields)}
+          {...bindInput(fields, setFields)}
         />
       </div>
       <div className={style.pair}>
@@ -85,16 +85,16 @@ export function PutForm({ workspace, hook, taken = [], close }: Props) {
           type="number"
           min={1}
           placeholder="3"
-          {...bind(perAddress, setPerAddress)}
+          {...bindInput(perAddress, setPerAddress)}
         />
         <TextField
           label="Hourly limit per IP address"
           type="number"
           min={1}
           placeholder="20"
-          {...bind(perSource, setPerSource)}
+          {...bindInput(perSource, setPerSource)}
         />
       </div>
-    </Decision>
+    </ConfirmDialog>
   );
 }

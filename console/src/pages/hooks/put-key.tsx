@@ -1,11 +1,11 @@
 // Creates or edits a write key for Segment's libraries.
 import { useState } from "react";
-import { go } from "../../routing";
-import { Choice, Decision, Quiet, TextField, useWho } from "../../components";
-import { bind } from "../../components/submit";
-import { change, refreshAll } from "../../api";
+import { navigate } from "../../routing";
+import { ChoiceGroup, ConfirmDialog, MutedText, TextField, useActorFields } from "../../components";
+import { bindInput } from "../../components/submit";
+import { callWrite, refreshAll } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { listOf, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
 
 const kinds = [
@@ -22,7 +22,7 @@ interface Props {
 }
 
 export function PutKey({ workspace, hook, taken = [], close }: Props) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
   const [kind, setKind] = useState<"server" | "browser">(hook?.writeKey?.browser ? "browser" : "server");
   const [prefix, setPrefix] = useState(hook?.type ?? "");
@@ -36,16 +36,16 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
       browser,
       userId: userId.trim(),
       anonymousId: anonymousId.trim(),
-      traits: browser ? listOf(traits) : [],
+      traits: browser ? splitCommaList(traits) : [],
     };
     const next = { name: name.trim(), type: prefix.trim(), writeKey, rate: Number(rate || 0) };
-    await change(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
     void refreshAll();
-    go({ page: "hooks", at: next.name });
+    navigate({ page: "hooks", at: next.name });
   };
   const start = prefix.trim().replace(/\.+$/, "") || name.trim() || "shop";
   return (
-    <Decision
+    <ConfirmDialog
       title={hook ? `Edit ${hook.name}` : "New Segment write key"}
       verb={hook ? "Save" : "Create"}
       wide
@@ -57,19 +57,19 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
       {who.fields}
       {!hook && <NameField name={name} set={setName} taken={taken} />}
       <div className={style.address}>
-        {!hook && <Choice label="Where the key is used" value={kind} options={kinds} choose={setKind} />}
-        <Quiet>
+        {!hook && <ChoiceGroup label="Where the key is used" value={kind} options={kinds} choose={setKind} />}
+        <MutedText>
           {browser
             ? "This key is public. It works on the workspace’s allowed origins, and cannot change addresses or consent."
             : "Keep this key secret. It can set any attribute, including addresses and opt-outs."}
-        </Quiet>
+        </MutedText>
       </div>
       <div className={style.pair}>
         <TextField
           label="Signal type prefix"
           placeholder={start}
           hint={`“Order Completed” becomes ${start}.Order_Completed`}
-          {...bind(prefix, setPrefix)}
+          {...bindInput(prefix, setPrefix)}
         />
         <TextField
           label="Signals per second, per node"
@@ -77,15 +77,15 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
           min={0}
           step="any"
           placeholder={browser ? "1000" : "10000"}
-          {...bind(rate, setRate)}
+          {...bindInput(rate, setRate)}
         />
       </div>
       <div className={style.pair}>
-        <TextField label="Identifier for userId" placeholder="user_id" {...bind(userId, setUserId)} />
+        <TextField label="Identifier for userId" placeholder="user_id" {...bindInput(userId, setUserId)} />
         <TextField
           label="Identifier for anonymousId"
           placeholder="anonymous_id"
-          {...bind(anonymousId, setAnonymousId)}
+          {...bindInput(anonymousId, setAnonymousId)}
         />
       </div>
       {browser && (
@@ -93,9 +93,9 @@ export function PutKey({ workspace, hook, taken = [], close }: Props) {
           label="Traits that become attributes"
           placeholder="first_name, plan"
           hint="Separate them with commas. Anyone can set these for any customer."
-          {...bind(traits, setTraits)}
+          {...bindInput(traits, setTraits)}
         />
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,15 +1,25 @@
 // Creates or edits a hook that maps the fields of a payload to a signal.
 import { useId, useState } from "react";
-import { go, type Identifier } from "../../routing";
-import { Button, Check, Choice, Decision, IconButton, Notice, TextArea, TextField, useWho } from "../../components";
+import { navigate, type Identifier } from "../../routing";
+import {
+  Button,
+  Checkbox,
+  ChoiceGroup,
+  ConfirmDialog,
+  IconButton,
+  Notice,
+  TextArea,
+  TextField,
+  useActorFields,
+} from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
-import { draftOf, hasSecret, SecretField } from "../../components/secret-field";
-import { bind } from "../../components/submit";
-import { change, refreshAll, showPlain } from "../../api";
+import { secretDraftOf, hasSecret, SecretField } from "../../components/secret-field";
+import { bindInput } from "../../components/submit";
+import { callWrite, refreshAll, formatPlainValue } from "../../api";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
-import { listOf, NameField, nameNeeds } from "./fields";
+import { splitCommaList, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
-import { placesOf, valueAt } from "./places";
+import { jsonPointersOf, valueAt } from "./places";
 
 /** A sample payload, and the ID of the `<datalist>` that suggests its JSON pointers. */
 interface Example {
@@ -17,10 +27,10 @@ interface Example {
   list: string;
 }
 
-const found = ({ body }: Example, place: string): string | undefined => {
+const sampleValueHint = ({ body }: Example, place: string): string | undefined => {
   if (body === undefined || place === "") return undefined;
   const value = valueAt(body, place);
-  const text = showPlain(value);
+  const text = formatPlainValue(value);
   return value === undefined ? "Not in the sample payload" : text.length > 80 ? `${text.slice(0, 80)}…` : text;
 };
 
@@ -32,14 +42,14 @@ interface PlaceProps {
   usual?: string;
 }
 
-const Place = ({ label, example, value, set, usual }: PlaceProps) => (
+const PointerField = ({ label, example, value, set, usual }: PlaceProps) => (
   <TextField
     label={label}
     code
     list={example.list}
     placeholder={usual}
-    hint={found(example, value.trim())}
-    {...bind(value, set)}
+    hint={sampleValueHint(example, value.trim())}
+    {...bindInput(value, set)}
   />
 );
 
@@ -53,7 +63,7 @@ interface PairsProps {
 }
 
 /** Editable rows that each map a name to a JSON pointer into the payload. */
-function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
+function PointerRows({ title, name, place, example, pairs, set }: PairsProps) {
   const put = (at: number, next: Partial<Identifier>) =>
     set(pairs.map((pair, number) => (number === at ? { ...pair, ...next } : pair)));
   return (
@@ -63,8 +73,14 @@ function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
         // Rows have no identity other than their position.
         // oxlint-disable-next-line react/no-array-index-key
         <div key={at}>
-          <TextField label="Name" placeholder={name} {...bind(pair.name, (next) => put(at, { name: next }))} />
-          <Place label="Field" usual={place} example={example} value={pair.value} set={(value) => put(at, { value })} />
+          <TextField label="Name" placeholder={name} {...bindInput(pair.name, (next) => put(at, { name: next }))} />
+          <PointerField
+            label="Field"
+            usual={place}
+            example={example}
+            value={pair.value}
+            set={(value) => put(at, { value })}
+          />
           <IconButton
             icon="close"
             label={`Remove ${pair.name || "this row"}`}
@@ -80,16 +96,16 @@ function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
   );
 }
 
-const checks = [
+const signatureChecks = [
   ["none", "None (secret URL)"],
   ["signed", "Standard Webhooks"],
   ["hmac", "HMAC in a header"],
 ] as const;
-type CheckKind = (typeof checks)[number][0];
+type CheckKind = (typeof signatureChecks)[number][0];
 
 const kindOf = ({ check }: Hook): CheckKind => (check === undefined ? "none" : check.header === "" ? "signed" : "hmac");
 
-function read(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
@@ -97,7 +113,7 @@ function read(text: string): unknown {
   }
 }
 
-const clean = (pairs: readonly Identifier[]) =>
+const cleanPairs = (pairs: readonly Identifier[]) =>
   pairs
     .map(({ name, value }) => ({ name: name.trim(), value: value.trim() }))
     .filter(({ name, value }) => name !== "" || value !== "");
@@ -113,7 +129,7 @@ interface PutProps {
 }
 
 export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const list = useId();
   const [text, setText] = useState(last);
   const [name, setName] = useState(hook?.name ?? "");
@@ -133,16 +149,16 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   const [kind, setKind] = useState<CheckKind>(hook ? kindOf(hook) : "none");
   const [header, setHeader] = useState(hook?.check?.header ?? "");
   const secrets = useSecretFields(workspace);
-  const [secret, setSecret] = useState(draftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
+  const [secret, setSecret] = useState(secretDraftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
   // Computed once, so that the extra options don't collapse when the user clears a field.
   const [hasMore] = useState(attributes.length > 0 || places.dataAt + places.idAt + places.timeAt + idParts !== "");
-  const payload = read(text);
+  const payload = tryParseJson(text);
   const events = each === undefined ? payload : valueAt(payload, each.trim());
   const example = { body: each !== undefined && Array.isArray(events) ? (events[0] as unknown) : events, list };
   const set = (key: keyof typeof places) => (value: string) => setPlaces({ ...places, [key]: value });
   const place = (key: keyof typeof places, label: string, usual: string) => (
-    <Place label={label} usual={usual} example={example} value={places[key]} set={set(key)} />
+    <PointerField label={label} usual={usual} example={example} value={places[key]} set={set(key)} />
   );
   const trimmed = <T extends Record<string, string>>(values: T) =>
     Object.fromEntries(Object.entries(values).map(([key, value]) => [key, value.trim()])) as T;
@@ -159,27 +175,27 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
       name: name.trim(),
       noId,
       each: each?.trim(),
-      idParts: noId ? [] : listOf(idParts),
-      customer: clean(customer),
-      attributes: clean(attributes),
+      idParts: noId ? [] : splitCommaList(idParts),
+      customer: cleanPairs(customer),
+      attributes: cleanPairs(attributes),
       check,
       rate: Number(rate || 0),
     };
-    await change(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
+    await callWrite(Hooks.method.put, { workspace, hook: next, actor: who.actor() });
     await saving.finish();
     void refreshAll();
-    go({ page: "hooks", at: next.name });
+    navigate({ page: "hooks", at: next.name });
   };
   const needs = [
     ...who.needs,
     ...nameNeeds(name, taken),
     ...(places.type.trim() === "" && places.typeAt.trim() === "" ? ["a signal type"] : []),
-    ...(clean(customer).some((one) => one.name !== "" && one.value !== "") ? [] : ["an identifier"]),
+    ...(cleanPairs(customer).some((one) => one.name !== "" && one.value !== "") ? [] : ["an identifier"]),
     ...(kind === "hmac" && header.trim() === "" ? ["a header"] : []),
     ...(kind === "hmac" && !hasSecret(secret) ? ["a secret"] : []),
   ];
   return (
-    <Decision
+    <ConfirmDialog
       title={hook ? `Edit ${hook.name}` : "New incoming webhook"}
       verb={hook ? "Save" : "Create"}
       wide
@@ -200,11 +216,11 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
         onChange={({ target }) => setText(target.value)}
       />
       <datalist id={list}>
-        {placesOf(example.body).map((one) => (
+        {jsonPointersOf(example.body).map((one) => (
           <option key={one} value={one} />
         ))}
       </datalist>
-      <Check
+      <Checkbox
         label="A payload has several events"
         hint="Each event becomes a signal."
         checked={each !== undefined}
@@ -216,18 +232,18 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
           code
           placeholder="the whole payload"
           hint="For example /events. The fields below are read from each event."
-          {...bind(each, setEach)}
+          {...bindInput(each, setEach)}
         />
       )}
       <div className={style.pair}>
         <TextField
           label={places.typeAt.trim() === "" ? "Signal type" : "Signal type prefix"}
           placeholder={places.typeAt.trim() === "" ? "web.form.submitted" : "mail."}
-          {...bind(places.type, set("type"))}
+          {...bindInput(places.type, set("type"))}
         />
         {place("typeAt", "Or read the type from", "/type")}
       </div>
-      <Pairs
+      <PointerRows
         title="Identifier"
         name="email"
         place="/data/customer/email"
@@ -244,7 +260,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
             <TextField
               label="Zone of times without an offset"
               placeholder="Europe/Amsterdam"
-              {...bind(places.timeZone, set("timeZone"))}
+              {...bindInput(places.timeZone, set("timeZone"))}
             />
             {!noId && place("idAt", "ID", "webhook-id header or a hash")}
             {!noId && (
@@ -252,7 +268,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
                 label="Further parts of the ID"
                 code
                 placeholder="/updated_at, header:X-Event-Id"
-                {...bind(idParts, setIdParts)}
+                {...bindInput(idParts, setIdParts)}
               />
             )}
             <TextField
@@ -261,10 +277,10 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
               min={0}
               step="any"
               placeholder="100, or 10,000 if signed"
-              {...bind(rate, setRate)}
+              {...bindInput(rate, setRate)}
             />
           </div>
-          <Check
+          <Checkbox
             label="Treat identical payloads as separate signals"
             hint="By default, repeated deliveries are ignored."
             checked={noId}
@@ -273,7 +289,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
               if (target.checked) set("idAt")("");
             }}
           />
-          <Pairs
+          <PointerRows
             title="Customer attributes"
             name="name"
             place="/data/customer/name"
@@ -286,7 +302,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
       <div className={style.more}>
         <div>
           <h3 className={style.legend}>Authentication</h3>
-          <Choice label="Authentication" value={kind} options={checks} choose={setKind} />
+          <ChoiceGroup label="Authentication" value={kind} options={signatureChecks} choose={setKind} />
         </div>
         {hook?.check && kind === "none" && (
           <Notice tone="warn">Without authentication, anyone who knows the URL can send signals.</Notice>
@@ -295,7 +311,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
           <TextField
             label="Header with the HMAC-SHA256 of the body"
             placeholder="X-Signature"
-            {...bind(header, setHeader)}
+            {...bindInput(header, setHeader)}
           />
         )}
         {kind !== "none" && (
@@ -309,6 +325,6 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
           />
         )}
       </div>
-    </Decision>
+    </ConfirmDialog>
   );
 }

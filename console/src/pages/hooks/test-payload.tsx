@@ -1,7 +1,7 @@
 // Posts a payload to an incoming webhook, as its sender would.
 import { useState } from "react";
-import { Decision, TextArea } from "../../components";
-import { Failed, refusal } from "../../format/api-error";
+import { ConfirmDialog, TextArea } from "../../components";
+import { OperationError, localRefusal } from "../../format/api-error";
 import { refreshAll } from "../../api";
 import type { Hook } from "../../api/integrations/hooks";
 import { payloadWith } from "./places";
@@ -43,20 +43,22 @@ export function TestPayload({ hook, url, last, close }: Props) {
     const path = url.slice(url.lastIndexOf("/hooks/"));
     const request = { method: "POST", headers: { "content-type": "application/json" }, body };
     const response = await fetch(path, request).catch(() => {
-      throw new Failed(refusal("The server is not responding", "Check Recent deliveries before sending again."));
+      throw new OperationError(
+        localRefusal("The server is not responding", "Check Recent deliveries before sending again."),
+      );
     });
     void refreshAll();
     const text = await response.text();
     const failure = failureIn(text);
     if (response.ok && failure === undefined) return;
-    const rejected = refusal(
+    const rejected = localRefusal(
       response.ok ? "An event did not become a signal" : `The payload was rejected (${response.status})`,
       "Correct the payload or the field mapping.",
     );
-    throw new Failed({ ...rejected, detail: failure ?? text });
+    throw new OperationError({ ...rejected, detail: failure ?? text });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Send a test payload to ${hook.name}`}
       verb="Send payload"
       needs={body.trim() === "" ? ["a payload"] : []}
@@ -73,6 +75,6 @@ export function TestPayload({ hook, url, last, close }: Props) {
         value={body}
         onChange={({ target }) => setBody(target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,18 +1,18 @@
 // The actions that a sandbox captures, and the mail that `dev` and `demo` collect instead of sending.
 import { useEffect } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
-import { buttonClass, Empty, Page, Panel, Quiet, SearchField, Shown, Tag, Time } from "../../components";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
+import { buttonClass, EmptyState, Page, Panel, MutedText, SearchField, ReadResult, Tag, Time } from "../../components";
 import { EmailView } from "../../components/email/email";
-import { many, number } from "../../format/numbers";
-import { useRead, useSettled } from "../../api";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { useRead, useDebounced } from "../../api";
 import { type InboxMessage, Templates } from "../../api/messaging/templates";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./inbox.module.css";
 import { RequestView, requestTitle } from "./request";
 
-type InboxPlace = Extract<WorkspaceRoute, { page: "inbox" }>;
+type InboxRoute = Extract<WorkspaceRoute, { page: "inbox" }>;
 
-const most = 200;
+const MAX_MESSAGES = 200;
 
 function Message({ workspace, id }: { workspace: string; id: string }) {
   const read = useRead(Templates.method.getInboxMessage, { workspace, id }, { every: false });
@@ -32,7 +32,7 @@ function Message({ workspace, id }: { workspace: string; id: string }) {
         </>
       }
     >
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {({ message }) =>
           message?.request ? (
             <RequestView request={message.request} />
@@ -40,12 +40,12 @@ function Message({ workspace, id }: { workspace: string; id: string }) {
             message?.email && <EmailView email={message.email} />
           )
         }
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
 
-function Messages({ place, messages, more }: { place: InboxPlace; messages: readonly InboxMessage[]; more: boolean }) {
+function Messages({ place, messages, more }: { place: InboxRoute; messages: readonly InboxMessage[]; more: boolean }) {
   const open = place.at ?? messages[0]?.id;
   return (
     <div className={style.split}>
@@ -55,17 +55,19 @@ function Messages({ place, messages, more }: { place: InboxPlace; messages: read
             <li key={id}>
               <Link to={{ ...place, at: id }} aria-current={id === open ? "true" : undefined}>
                 <b>{request ? requestTitle(request) : email?.subject || "(no subject)"}</b>
-                <Quiet>
+                <MutedText>
                   <Time at={receivedAt} />
-                </Quiet>
-                <Quiet>{(request ?? email)?.to}</Quiet>
+                </MutedText>
+                <MutedText>{(request ?? email)?.to}</MutedText>
                 {test && <Tag tone="accent">Test</Tag>}
               </Link>
             </li>
           ))}
         </ul>
         {more && (
-          <p className={style.note}>Showing the latest {number(messages.length)}. Search to find older messages.</p>
+          <p className={style.note}>
+            Showing the latest {formatNumber(messages.length)}. Search to find older messages.
+          </p>
         )}
       </Panel>
       {open !== undefined && <Message workspace={place.workspace} id={open} />}
@@ -73,45 +75,49 @@ function Messages({ place, messages, more }: { place: InboxPlace; messages: read
   );
 }
 
-export default function InboxPage({ place }: { place: InboxPlace }) {
+export default function InboxPage({ place }: { place: InboxRoute }) {
   const { workspace, to = "", at } = place;
-  const read = useRead(Templates.method.listInbox, { workspace, to: useSettled(to.trim()), limit: most }, { keep: 2 });
+  const read = useRead(
+    Templates.method.listInbox,
+    { workspace, to: useDebounced(to.trim()), limit: MAX_MESSAGES },
+    { keep: 2 },
+  );
   const { enabled = false, sandbox, messages: listed = [], more: hasMore } = read.data ?? {};
   // Pin the message being read, so that new mail doesn't replace it.
   const newest = to === "" ? listed[0]?.id : undefined;
   useEffect(() => {
-    if (at === undefined && newest !== undefined) go({ ...place, at: newest }, true);
+    if (at === undefined && newest !== undefined) navigate({ ...place, at: newest }, true);
   }, [at, newest, place]);
   return (
     <Page
       title="Inbox"
       named="Inbox"
       beside={
-        enabled && `${many(listed.length, "message")}${hasMore ? " or more" : ""} · collected here, not delivered`
+        enabled && `${pluralise(listed.length, "message")}${hasMore ? " or more" : ""} · collected here, not delivered`
       }
       actions={
         enabled && (
           <SearchField
             label="Search by recipient"
             value={to}
-            set={(next) => go({ ...place, to: next || undefined, at: undefined }, true)}
+            set={(next) => navigate({ ...place, to: next || undefined, at: undefined }, true)}
           />
         )
       }
     >
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {({ messages, more }) =>
           messages.length > 0 ? (
             <Messages place={place} messages={messages} more={more} />
           ) : (
             <Panel>
               {!enabled ? (
-                <Empty title="This server doesn’t collect email">
+                <EmptyState title="This server doesn’t collect email">
                   The inbox is available in sandbox workspaces, and in <code>sojourn dev</code> and{" "}
                   <code>sojourn demo</code> when no email provider is configured.
-                </Empty>
+                </EmptyState>
               ) : to === "" ? (
-                <Empty
+                <EmptyState
                   title={sandbox ? "Nothing captured yet" : "No email yet"}
                   action={
                     <Link to={{ page: "templates" }} className={buttonClass({ look: "primary" })}>
@@ -121,14 +127,14 @@ export default function InboxPage({ place }: { place: InboxPlace }) {
                 >
                   {sandbox ? "Emails, webhooks and worker calls" : "Emails from journeys and test sends"} appear here
                   instead of being delivered.
-                </Empty>
+                </EmptyState>
               ) : (
-                <Empty title={`No messages to “${to}”`} />
+                <EmptyState title={`No messages to “${to}”`} />
               )}
             </Panel>
           )
         }
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

@@ -1,12 +1,12 @@
 // Reusing a version: restoring it, or duplicating it as a new journey.
 import { useRef, useState } from "react";
-import { go } from "../../routing";
+import { navigate } from "../../routing";
 import { slug } from "../../document/ids";
-import { Decision, TextField, useWho } from "../../components";
+import { ConfirmDialog, TextField, useActorFields } from "../../components";
 import { MigrationOffer } from "../../components/migration";
 import { myName } from "../../format/me";
-import { Failed } from "../../format/api-error";
-import { type GetJourneyResponse, Journeys, JourneyState, change, refreshAll, toApiError } from "../../api";
+import { OperationError } from "../../format/api-error";
+import { type GetJourneyResponse, Journeys, JourneyState, callWrite, refreshAll, toApiError } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { createUnderFreeId } from "../../api/journeys/journey-ids";
 import { useMigration } from "../../api/journeys/migrations";
@@ -21,7 +21,7 @@ interface Props {
 
 /** A rollback is a restore that also migrates the customers in progress, unless the user declines. */
 export function RestoreVersion({ workspace, title, source, close, rollback }: Props & { rollback?: boolean }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const { text, version, journey } = source;
   const name = journey?.name ?? "";
   // The version that was live when the dialog opened: one published since then must not be replaced unseen.
@@ -33,16 +33,16 @@ export function RestoreVersion({ workspace, title, source, close, rollback }: Pr
   const isPublished = useRef(false);
   const act = async () => {
     const actor = who.actor();
-    if (!isPublished.current) await change(Journeys.method.publish, { workspace, text, actor, expectedLive: live });
+    if (!isPublished.current) await callWrite(Journeys.method.publish, { workspace, text, actor, expectedLive: live });
     isPublished.current = true;
     const done = `Version ${version} is live again, but its migration may not have started.`;
     const batch = migration.isOn ? await migration.start(actor, `Return to version ${version}`, done) : undefined;
     await refreshAll();
-    if (batch === undefined) go({ page: "journey", workspace, name }, true);
-    else go({ page: "batches", workspace, number: batch });
+    if (batch === undefined) navigate({ page: "journey", workspace, name }, true);
+    else navigate({ page: "batches", workspace, number: batch });
   };
   return (
-    <Decision
+    <ConfirmDialog
       wide={migration.isOffered}
       title={rollback ? `Roll ${title} back to version ${version}` : `Restore version ${version} of ${title}`}
       verb={rollback ? "Roll back" : `Restore version ${version}`}
@@ -65,7 +65,7 @@ export function RestoreVersion({ workspace, title, source, close, rollback }: Pr
         <p>The journey is not active, and restoring a version does not activate it.</p>
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -74,22 +74,22 @@ export function DuplicateJourney({ workspace, title, source, close }: Props) {
   const name = typed.trim();
   const create = async () => {
     // The YAML parser is only loaded when it is needed.
-    const { duplicate } = await import("../../document/duplicate");
+    const { duplicateJourney } = await import("../../document/duplicate");
     return createUnderFreeId(workspace, slug(name, "journey"), async (id) => {
-      const text = duplicate(source.text, id, name);
+      const text = duplicateJourney(source.text, id, name);
       const request = { workspace, journey: id, text, tests: source.tests, actor: myName() };
-      return (await change(Journeys.method.putDraft, request)).saved ? id : undefined;
+      return (await callWrite(Journeys.method.putDraft, request)).saved ? id : undefined;
     });
   };
   const act = async () => {
     const draft = await create().catch((error: unknown) => {
-      throw error instanceof Failed ? error : new Failed(toApiError(error));
+      throw error instanceof OperationError ? error : new OperationError(toApiError(error));
     });
     void refreshAll();
-    go({ page: "builder", workspace, draft });
+    navigate({ page: "builder", workspace, draft });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Duplicate ${title}`}
       verb="Duplicate"
       needs={name === "" ? ["a name"] : []}
@@ -99,6 +99,6 @@ export function DuplicateJourney({ workspace, title, source, close }: Props) {
     >
       <TextField data-first label="Name" value={typed} onChange={({ target }) => setTyped(target.value)} />
       <p>Version {source.version} and its tests are copied to a new draft. Nobody enters it until you publish it.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

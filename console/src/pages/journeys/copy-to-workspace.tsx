@@ -1,14 +1,14 @@
 // Copies a version to another workspace as a draft, and lists what it lacks there.
 import { useRef, useState } from "react";
-import { go, type WorkspaceRoute } from "../../routing";
-import { Button, Check, Decision, Dialog, Notice, SelectField } from "../../components";
+import { navigate, type WorkspaceRoute } from "../../routing";
+import { Button, Checkbox, ConfirmDialog, Dialog, Notice, SelectField } from "../../components";
 import dialog from "../../components/dialog.module.css";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { myName } from "../../format/me";
-import { list, many } from "../../format/numbers";
-import { type CopyJourneyResponse, Journeys, change, refreshAll, useRead } from "../../api";
+import { formatList, pluralise } from "../../format/numbers";
+import { type CopyJourneyResponse, Journeys, callWrite, refreshAll, useRead } from "../../api";
 import { useSession } from "../../api/access/session";
-import { titleOf, useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";
+import { workspaceDisplayName, useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";
 
 interface Props {
   workspace: string;
@@ -18,7 +18,7 @@ interface Props {
   close: () => void;
 }
 
-function Copied({ journey, to, result }: { journey: string; to: string; result: CopyJourneyResponse }) {
+function CopyResult({ journey, to, result }: { journey: string; to: string; result: CopyJourneyResponse }) {
   const { missingTemplates: templates, missingEndpoints: endpoints, problems, draft } = result;
   const errors = problems.filter(({ warning }) => !warning).length;
   const builder: WorkspaceRoute = { page: "builder", workspace: to, [draft?.baseVersion ? "name" : "draft"]: journey };
@@ -27,23 +27,23 @@ function Copied({ journey, to, result }: { journey: string; to: string; result: 
       <div className={dialog.body}>
         <p>The draft is saved. Nobody enters it until you publish it.</p>
         {result.missingAudiences.length > 0 && (
-          <p>Create these audiences before you publish: {list(result.missingAudiences)}.</p>
+          <p>Create these audiences before you publish: {formatList(result.missingAudiences)}.</p>
         )}
-        {result.copiedTemplates.length > 0 && <p>Copied templates: {list(result.copiedTemplates)}.</p>}
+        {result.copiedTemplates.length > 0 && <p>Copied templates: {formatList(result.copiedTemplates)}.</p>}
         {result.keptTemplates.length > 0 && (
           <Notice tone="warn">
-            These templates differ in this workspace, and were not changed: {list(result.keptTemplates)}.
+            These templates differ in this workspace, and were not changed: {formatList(result.keptTemplates)}.
           </Notice>
         )}
-        {templates.length > 0 && <Notice tone="warn">Missing templates: {list(templates)}.</Notice>}
-        {endpoints.length > 0 && <Notice tone="warn">Missing endpoints: {list(endpoints)}.</Notice>}
+        {templates.length > 0 && <Notice tone="warn">Missing templates: {formatList(templates)}.</Notice>}
+        {endpoints.length > 0 && <Notice tone="warn">Missing endpoints: {formatList(endpoints)}.</Notice>}
         {templates.length + endpoints.length === 0 && (
           <Notice tone="good">No templates or endpoints are missing.</Notice>
         )}
-        {errors > 0 && <p>The builder shows {many(errors, "problem")} to fix before you can publish it.</p>}
+        {errors > 0 && <p>The builder shows {pluralise(errors, "problem")} to fix before you can publish it.</p>}
       </div>
       <div className={dialog.buttons}>
-        <Button look="primary" onClick={() => go(builder)}>
+        <Button look="primary" onClick={() => navigate(builder)}>
           Open draft
         </Button>
       </div>
@@ -77,19 +77,19 @@ export default function CopyToWorkspace({ workspace, journey, version, title, cl
       replaceTemplates,
       actor: myName(),
     };
-    setResult(await change(Journeys.method.copyJourney, request));
+    setResult(await callWrite(Journeys.method.copyJourney, request));
     copied.current = true;
     void refreshAll();
   };
   if (result && target) {
     return (
-      <Dialog title={`Copied to ${titleOf(target)}`} close={close}>
-        <Copied journey={journey} to={to} result={result} />
+      <Dialog title={`Copied to ${workspaceDisplayName(target)}`} close={close}>
+        <CopyResult journey={journey} to={to} result={result} />
       </Dialog>
     );
   }
   return (
-    <Decision
+    <ConfirmDialog
       title={`Copy ${title} to another workspace`}
       verb="Copy as draft"
       ready={target !== undefined && (replace || !existing)}
@@ -98,10 +98,10 @@ export default function CopyToWorkspace({ workspace, journey, version, title, cl
       done={`${title} copied`}
     >
       {target ? (
-        <SelectField label="Workspace" data-first {...bind(to, setChosen)}>
+        <SelectField label="Workspace" data-first {...bindInput(to, setChosen)}>
           {targets.map((one) => (
             <option key={one.name} value={one.name}>
-              {titleOf(one)}
+              {workspaceDisplayName(one)}
               {one.sandbox && " (sandbox)"}
             </option>
           ))}
@@ -110,14 +110,14 @@ export default function CopyToWorkspace({ workspace, journey, version, title, cl
         <p>There is no other workspace in which you can edit drafts.</p>
       )}
       {existing && (
-        <Check
+        <Checkbox
           label="Replace the draft that this workspace already has"
           checked={replace}
           onChange={({ target: box }) => setReplaceIn(box.checked ? to : undefined)}
         />
       )}
       {target && can("journeys.publish", to) && (
-        <Check
+        <Checkbox
           label="Overwrite templates of the same name, even if live journeys send them"
           checked={replaceTemplates}
           onChange={({ target: box }) => setOverwriteIn(box.checked ? to : undefined)}
@@ -127,6 +127,6 @@ export default function CopyToWorkspace({ workspace, journey, version, title, cl
         Version {version} is copied with its tests and, if you can publish there, its templates. Endpoints and customers
         are not.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,8 +1,8 @@
 // The part of a journey's page below its canvas: experiments, other exits, versions and code.
 import { Link } from "../../routing";
 import type { Journey } from "../../document/model";
-import { buttonClass, Empty, Panel } from "../../components";
-import { many, number } from "../../format/numbers";
+import { buttonClass, EmptyState, Panel } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { titleOf } from "../../format/states";
 import { statusWord } from "../../api";
 import { useCan } from "../../api/access/can";
@@ -33,7 +33,7 @@ export default function Details({ workspace, title, source: { journey: info, tex
           <ul className={style.ends}>
             {elsewhere.map(({ outcome, stage, status, count }) => (
               <li key={`${outcome} ${stage} ${status}`}>
-                <b>{number(count)}</b> {titleOf(outcome || statusWord(status))}{" "}
+                <b>{formatNumber(count)}</b> {titleOf(outcome || statusWord(status))}{" "}
                 <small>in {stageTitle(journey, stage)}</small>
               </li>
             ))}
@@ -42,7 +42,7 @@ export default function Details({ workspace, title, source: { journey: info, tex
       )}
       {report && report.started + report.migratedIn === 0n && journey && (
         <Panel>
-          <Empty
+          <EmptyState
             title="No customers have entered yet"
             action={
               <Link to={{ page: "signals", type: journey.entry[0]?.signals[0] }} className={buttonClass()}>
@@ -55,7 +55,7 @@ export default function Details({ workspace, title, source: { journey: info, tex
       {info && info.versions.length > 1 && <Versions workspace={workspace} title={title} journey={info} />}
       {journey && (
         <details>
-          <summary>Code, {many(text.trimEnd().split("\n").length, "line")}</summary>
+          <summary>Code, {pluralise(text.trimEnd().split("\n").length, "line")}</summary>
           <Panel flush>
             <pre className={style.text}>{text}</pre>
           </Panel>

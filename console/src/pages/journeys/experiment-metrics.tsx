@@ -1,6 +1,6 @@
 // An experiment's metrics, such as revenue per customer: one table each.
-import { type Column, Notice, Quiet, Table, Tag } from "../../components";
-import { fixed, list, many, number } from "../../format/numbers";
+import { type Column, Notice, MutedText, Table, Tag } from "../../components";
+import { formatFixed, formatList, pluralise, formatNumber } from "../../format/numbers";
 import { titleOf } from "../../format/states";
 import type {
   ExperimentDifference,
@@ -17,7 +17,7 @@ interface ResultProps {
 
 /** How a group compares with the baseline. */
 export function Result({ baseline, difference, lowerIsBetter = false }: ResultProps) {
-  if (!difference?.significant) return <Quiet>{baseline ? "Baseline" : "Inconclusive"}</Quiet>;
+  if (!difference?.significant) return <MutedText>{baseline ? "Baseline" : "Inconclusive"}</MutedText>;
   const isHigher = difference.estimate > 0;
   const isBetter = isHigher !== lowerIsBetter;
   return (
@@ -31,17 +31,17 @@ function columnsOf({ groups, lowerIsBetter }: ExperimentMetric, baseline?: strin
   // Small means, such as refunds per customer, need more decimals to differ.
   const decimals = groups.every(({ mean = 0 }) => Math.abs(mean) < 1) ? 3 : 2;
   const totalDecimals = groups.every(({ total }) => Number.isInteger(total)) ? 0 : 2;
-  const signed = (value: number) => `${value < 0 ? "−" : "+"}${fixed(Math.abs(value), decimals)}`;
+  const signed = (value: number) => `${value < 0 ? "−" : "+"}${formatFixed(Math.abs(value), decimals)}`;
   return [
     { key: "group", title: "Group", main: true, render: ({ group }) => titleOf(group) },
-    { key: "customers", title: "Customers", number: true, render: ({ customers }) => number(customers) },
-    { key: "signals", title: "Signals", number: true, render: ({ signals }) => number(signals) },
-    { key: "total", title: "Total", number: true, render: ({ total }) => fixed(total, totalDecimals) },
+    { key: "customers", title: "Customers", number: true, render: ({ customers }) => formatNumber(customers) },
+    { key: "signals", title: "Signals", number: true, render: ({ signals }) => formatNumber(signals) },
+    { key: "total", title: "Total", number: true, render: ({ total }) => formatFixed(total, totalDecimals) },
     {
       key: "mean",
       title: "Per customer",
       number: true,
-      render: ({ mean }) => (mean === undefined ? "–" : fixed(mean, decimals)),
+      render: ({ mean }) => (mean === undefined ? "–" : formatFixed(mean, decimals)),
     },
     {
       key: "difference",
@@ -70,14 +70,16 @@ function Metric({ metric, baseline }: { metric: ExperimentMetric; baseline: stri
   const details = [within && `within ${within} of the split`, lowerIsBetter && "lower is better"].filter(Boolean);
   const lacking = groups
     .filter(({ withoutAmount }) => withoutAmount > 0n)
-    .map(({ group, withoutAmount }) => `${many(withoutAmount, "signal")} in ${titleOf(group)}`);
+    .map(({ group, withoutAmount }) => `${pluralise(withoutAmount, "signal")} in ${titleOf(group)}`);
   return (
     <>
       <h3>
-        {title} <Quiet>{details.join(" · ")}</Quiet>
+        {title} <MutedText>{details.join(" · ")}</MutedText>
       </h3>
       <Table caption={title} columns={columnsOf(metric, baseline)} rows={groups} keyOf={({ group }) => group} />
-      {lacking.length > 0 && <Notice tone="warn">{list(lacking)} had no numeric amount and added nothing.</Notice>}
+      {lacking.length > 0 && (
+        <Notice tone="warn">{formatList(lacking)} had no numeric amount and added nothing.</Notice>
+      )}
     </>
   );
 }
@@ -90,9 +92,9 @@ export function Metrics({ period, failure }: { period: ExperimentPeriod; failure
   const { metrics, metricsError, metricsWarning, groups } = period;
   if (metrics.length === 0) return null;
   if (!isMeasured(period)) {
-    const titles = list(metrics.map(({ title }) => title));
+    const titles = formatList(metrics.map(({ title }) => title));
     const reason = metricsError || failure;
-    if (!reason) return <Quiet>Calculating {titles}…</Quiet>;
+    if (!reason) return <MutedText>Calculating {titles}…</MutedText>;
     return (
       <Notice tone="warn">
         Couldn’t calculate {titles}: {reason}
@@ -108,12 +110,12 @@ export function Metrics({ period, failure }: { period: ExperimentPeriod; failure
       {metricsWarning !== "" && (
         <Notice tone="warn">Read the metrics with care: {metricsWarning.replaceAll("`", "")}.</Notice>
       )}
-      <Quiet>
+      <MutedText>
         The metrics’ intervals allow for checking as often as you like, but are approximate: rare large amounts can make
         them too narrow.
         {metrics.some(({ within }) => within !== "") &&
           " Customers whose window is still open are counted with their results so far, which favours a group that acts sooner."}
-      </Quiet>
+      </MutedText>
     </>
   );
 }

@@ -1,8 +1,8 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
-import { type Column, Notice, Panel, Quiet, Table, ErrorBox } from "../../components";
-import { decimal, list, many, number } from "../../format/numbers";
+import { type Column, Notice, Panel, MutedText, Table, ErrorBox } from "../../components";
+import { formatDecimal, formatList, pluralise, formatNumber } from "../../format/numbers";
 import { titleOf } from "../../format/states";
-import { date } from "../../format/times";
+import { formatDate } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { Metrics, Result, isMeasured } from "./experiment-metrics";
@@ -12,7 +12,8 @@ import style from "./experiments.module.css";
 const MIN_CUSTOMERS = 100;
 
 /** A difference in rates, in percentage points. */
-const points = (fraction: number) => `${fraction < 0 ? "−" : "+"}${decimal(Math.abs(fraction) * 100)}`;
+const formatPercentagePoints = (fraction: number) =>
+  `${fraction < 0 ? "−" : "+"}${formatDecimal(Math.abs(fraction) * 100)}`;
 
 /** Without a goal, an outcome counts as a success. */
 const successTitle = ({ goal, outcome }: ExperimentPeriod) =>
@@ -25,30 +26,31 @@ const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
     main: true,
     render: ({ group, holdout }) => (
       <span>
-        {titleOf(group)} {holdout && <Quiet>holdout</Quiet>}
+        {titleOf(group)} {holdout && <MutedText>holdout</MutedText>}
       </span>
     ),
   },
-  { key: "share", title: "Share", number: true, render: ({ share }) => `${decimal(share)}%` },
-  { key: "customers", title: "Customers", number: true, render: ({ customers }) => number(customers) },
-  { key: "goals", title: successTitle(period), number: true, render: ({ goals }) => number(goals) },
+  { key: "share", title: "Share", number: true, render: ({ share }) => `${formatDecimal(share)}%` },
+  { key: "customers", title: "Customers", number: true, render: ({ customers }) => formatNumber(customers) },
+  { key: "goals", title: successTitle(period), number: true, render: ({ goals }) => formatNumber(goals) },
   {
     key: "rate",
     title: "Rate",
     number: true,
-    render: ({ rate }) => (rate === undefined ? "–" : `${decimal(rate * 100)}%`),
+    render: ({ rate }) => (rate === undefined ? "–" : `${formatDecimal(rate * 100)}%`),
   },
   {
     key: "difference",
     title: "Difference (points)",
     number: true,
-    render: ({ difference }) => (difference ? points(difference.estimate) : "–"),
+    render: ({ difference }) => (difference ? formatPercentagePoints(difference.estimate) : "–"),
   },
   {
     key: "interval",
     title: "95% interval",
     number: true,
-    render: ({ difference }) => (difference ? `${points(difference.low)} to ${points(difference.high)}` : "–"),
+    render: ({ difference }) =>
+      difference ? `${formatPercentagePoints(difference.low)} to ${formatPercentagePoints(difference.high)}` : "–",
   },
   {
     key: "result",
@@ -67,21 +69,21 @@ function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): stri
 }
 
 const periodName = ({ versions, publishedAt }: ExperimentPeriod) =>
-  `${versions.length === 1 ? "Version" : "Versions"} ${list(versions.map(String))}, from ${date(publishedAt)}`;
+  `${versions.length === 1 ? "Version" : "Versions"} ${formatList(versions.map(String))}, from ${formatDate(publishedAt)}`;
 
 /** Recommends a winner only once its metrics are known and reliable, and it is behind on none of them. */
 function Verdict({ period }: { period: ExperimentPeriod }) {
   const { winner, winnerBehindOn, current } = period;
-  if (winner === "") return <Quiet>{whyNoWinner(period)}</Quiet>;
+  if (winner === "") return <MutedText>{whyNoWinner(period)}</MutedText>;
   const name = <b>{titleOf(winner)}</b>;
   if (winnerBehindOn.length > 0)
     return (
       <Notice tone="warn">
-        {name} leads on the goal, but is behind on {list(winnerBehindOn)}.
+        {name} leads on the goal, but is behind on {formatList(winnerBehindOn)}.
       </Notice>
     );
   if (!isMeasured(period) || period.metricsWarning !== "")
-    return <Quiet>{name} leads on the goal. Check the metrics before you adopt it.</Quiet>;
+    return <MutedText>{name} leads on the goal. Check the metrics before you adopt it.</MutedText>;
   return (
     <Notice tone="good">
       {name} is the winner.{current && " Publish new shares to send more customers there."}
@@ -104,7 +106,9 @@ function Period({ split, period, failure }: { split: string; period: ExperimentP
       {sampleMismatch && (
         <Notice tone="warn">The group sizes don’t fit the shares, so the result may be biased.</Notice>
       )}
-      {mergesAcross > 0n && <Quiet>{many(mergesAcross, "merge")} joined customers from different groups.</Quiet>}
+      {mergesAcross > 0n && (
+        <MutedText>{pluralise(mergesAcross, "merge")} joined customers from different groups.</MutedText>
+      )}
     </div>
   );
 }
@@ -122,7 +126,7 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
       {periods.toReversed().map((period, index) => (
         <details key={period.versions[0]} className={style.details} open={period.current || index === 0}>
           <summary>
-            {periodName(period)} {period.current && <Quiet>· running</Quiet>}
+            {periodName(period)} {period.current && <MutedText>· running</MutedText>}
           </summary>
           <Period split={split} period={period} failure={full.error?.title} />
         </details>

@@ -1,9 +1,9 @@
 // A published journey, with the metrics of its stages.
 import { lazy, Suspense, useCallback, useMemo, useState } from "react";
-import { go, Link, write } from "../../routing";
-import { journeyFrom } from "../../document/model";
-import { Button, buttonClass, Empty, ErrorBox, Menu, Page, Panel, Shown } from "../../components";
-import { type Chosen, Drawing, figuresOf, FullHeight } from "../../components/drawing";
+import { navigate, Link, formatRoute } from "../../routing";
+import { journeyFromJson } from "../../document/model";
+import { Button, buttonClass, EmptyState, ErrorBox, Menu, Page, Panel, ReadResult } from "../../components";
+import { type DiagramSelection, JourneyDiagram, diagramMetrics, FullHeight } from "../../components/drawing";
 import { Notice } from "../../components/notice";
 import { titleOf } from "../../format/states";
 import { Journeys, JourneyState, useRead } from "../../api";
@@ -14,7 +14,7 @@ import { useTitledJourney } from "../../api/signals/signal-titles";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
-import { type JourneyPlace, Toolbar } from "./toolbar";
+import { type JourneyRoute, Toolbar } from "./toolbar";
 
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
@@ -26,7 +26,7 @@ const DeleteJourney = lazy(async () => ({ default: (await import("./state")).Del
 const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
 const RestoreVersion = lazy(async () => ({ default: (await import("./copies")).RestoreVersion }));
 
-export default function JourneyPage({ place }: { place: JourneyPlace }) {
+export default function JourneyPage({ place }: { place: JourneyRoute }) {
   const { workspace, name, version, show = "customers", at } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
   const Frame = as === "drawing" ? FullHeight : "div";
@@ -47,16 +47,16 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const info = read.data?.journey;
   const text = read.data?.text;
   const values = read.data?.values ?? "";
-  const written = useMemo(() => journeyFrom(values), [values]);
+  const written = useMemo(() => journeyFromJson(values), [values]);
   const journey = useTitledJourney(workspace, written);
   const period = useMessagePeriod(workspace, name);
-  const figures = useMemo(() => report.data && figuresOf(report.data), [report.data]);
+  const figures = useMemo(() => report.data && diagramMetrics(report.data), [report.data]);
   const selected = useMemo(() => (at === undefined ? undefined : { stage: at }), [at]);
-  const [way, setWay] = useState<Chosen>();
+  const [way, setWay] = useState<DiagramSelection>();
   const select = useCallback(
-    (chosen: Chosen | undefined) => {
+    (chosen: DiagramSelection | undefined) => {
       setWay(chosen);
-      go({ ...place, at: chosen?.stage }, true);
+      navigate({ ...place, at: chosen?.stage }, true);
     },
     [place],
   );
@@ -68,7 +68,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
       ...(!ended && { status: ["active", "held"] }),
       ...(version !== undefined && { version: [String(version)] }),
     };
-    return write({ workspace, page: "executions", filter });
+    return formatRoute({ workspace, page: "executions", filter });
   };
   const title = journey?.title ?? info?.title ?? titleOf(name);
   const shownVersion = read.data?.version ?? 0;
@@ -156,13 +156,13 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           again={report.again}
         />
       )}
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {() =>
           journey ? (
             <div className={style.view}>
               <Panel flush>
                 <Frame className={as === "drawing" ? style.drawing : undefined}>
-                  <Drawing
+                  <JourneyDiagram
                     journey={journey}
                     show={show}
                     figures={figures}
@@ -189,12 +189,12 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
             </div>
           ) : (
             <Panel title="Code">
-              <Empty title="This version cannot be shown on the canvas">{read.data?.problem}</Empty>
+              <EmptyState title="This version cannot be shown on the canvas">{read.data?.problem}</EmptyState>
               <pre className={style.text}>{text}</pre>
             </Panel>
           )
         }
-      </Shown>
+      </ReadResult>
       <Suspense>
         {read.data && (
           <Details workspace={workspace} title={title} source={read.data} journey={journey} report={report.data} />

@@ -2,48 +2,48 @@ import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../routing";
 import { textOf, valueAt } from "../../document/values";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
   type Column,
-  Empty,
+  EmptyState,
   Page,
   Panel,
-  Shown,
-  Spoken,
+  ReadResult,
+  ScreenReaderText,
   Table,
   Time,
 } from "../../components";
 import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
-import { many, number } from "../../format/numbers";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, titleOf } from "../../format/states";
 import {
   call,
   type Draft,
-  endsOf,
-  ratedOf,
+  countEnds,
+  conversionDenominator,
   type JourneyInfo,
   Journeys,
-  useAnswer,
+  useApiQuery,
   useRead,
   useReports,
 } from "../../api";
 import { useCan } from "../../api/access/can";
-import { countedDays, countIn, useDaily } from "../../api/analytics/daily";
+import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
 import { ChangeState } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";
 
 /** A draft's name is only in its text. The ID stands in until that has been read. */
 function DraftLink({ workspace, draft: { journey, revision } }: { workspace: string; draft: Draft }) {
-  const title = useAnswer(
+  const title = useApiQuery(
     ["draft title", workspace, journey, String(revision)],
     async (signal) => {
-      const [{ draft }, { plain }] = await Promise.all([
+      const [{ draft }, { parsePlainValue }] = await Promise.all([
         call(Journeys.method.getDraft, { workspace, journey }, signal),
         import("../../document/tree"),
       ]);
-      return textOf(valueAt(plain(draft?.text ?? ""), ["title"]));
+      return textOf(valueAt(parsePlainValue(draft?.text ?? ""), ["title"]));
     },
     { every: false, keep: 3 },
   );
@@ -74,7 +74,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
   const fresh = drafts.filter((draft) => !journeys.some(({ name }) => name === draft.journey));
   const [changing, setChanging] = useState<JourneyInfo>();
   const mayPublish = useCan("journeys.publish");
-  const daily = useDaily(workspace, 30).data;
+  const daily = useDailyCounts(workspace, 30).data;
   const hidden = [...(useCan("reports.read") ? [] : ["stages", "converted"]), ...(daily ? [] : ["trend"])];
   const columns: Column<JourneyInfo>[] = [
     {
@@ -114,7 +114,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
           {!mayPublish && <StateTag state={journey.state} />}
           <Button small needs="journeys.publish" look="quiet" onClick={() => setChanging(journey)}>
             <StateTag state={journey.state} />
-            <Spoken>, change the status of {journeyTitle(journey)}</Spoken>
+            <ScreenReaderText>, change the status of {journeyTitle(journey)}</ScreenReaderText>
           </Button>
         </span>
       ),
@@ -125,7 +125,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       number: true,
       render: ({ name, active }) => (
         <Link to={{ page: "executions", filter: { journey: [name], status: ["active", "held"] } }}>
-          {number(active)}
+          {formatNumber(active)}
         </Link>
       ),
     },
@@ -141,7 +141,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       key: "trend",
       title: "Entries, 30 days",
       render: ({ name }) =>
-        daily && <EntryTrend entries={countedDays(daily).map((day) => Number(countIn(day, "entered", name)))} />,
+        daily && <EntryTrend entries={countedDays(daily).map((day) => Number(periodCount(day, "entered", name)))} />,
     },
     {
       key: "converted",
@@ -149,7 +149,9 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       number: true,
       render: ({ name }) => {
         const report = reports.get(name);
-        return report && <ConversionRate converted={endsOf(report).converted} entered={ratedOf(report)} />;
+        return (
+          report && <ConversionRate converted={countEnds(report).converted} entered={conversionDenominator(report)} />
+        );
       },
     },
   ];
@@ -157,7 +159,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
     <Page
       title="Journeys"
       named="Journeys"
-      beside={read.data && many(journeys.length, "journey")}
+      beside={read.data && pluralise(journeys.length, "journey")}
       actions={
         <>
           <Link to={{ page: "templates" }} className={buttonClass()}>
@@ -170,10 +172,10 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       }
     >
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {() =>
             journeys.length === 0 ? (
-              <Empty
+              <EmptyState
                 title={fresh.length > 0 ? "No published journeys yet" : "No journeys yet"}
                 action={
                   <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
@@ -182,7 +184,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
                 }
               >
                 A journey defines the stages a customer goes through and what moves them from one to the next.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table
                 caption="Journeys"
@@ -192,7 +194,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
               />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {fresh.length > 0 && (
         <Panel title="Drafts" flush>
@@ -204,7 +206,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
           />
         </Panel>
       )}
-      {journeys.length > 0 && <AsCommand>sojourn journey list</AsCommand>}
+      {journeys.length > 0 && <CliEquivalent>sojourn journey list</CliEquivalent>}
       {changing && <ChangeState workspace={workspace} journey={changing} close={() => setChanging(undefined)} />}
     </Page>
   );

@@ -3,16 +3,16 @@ import { Fragment } from "react";
 import { actionKey } from "../../document/actions";
 import type { Stage } from "../../document/model";
 import { withSamples } from "../../document/samples";
-import { Quiet } from "../../components";
-import { number, percent } from "../../format/numbers";
+import { MutedText } from "../../components";
+import { formatNumber, formatPercent } from "../../format/numbers";
 import type { ReportResponse } from "../../api";
 import { parsePlace } from "../../document/place";
 import style from "./stage-panel.module.css";
 
 type Counts = ReportResponse["messages"][number];
 
-function linesOf({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed }: Counts) {
-  const share = (count: bigint) => count > 0n && percent(Number(count), Number(sent));
+function countLines({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed }: Counts) {
+  const share = (count: bigint) => count > 0n && formatPercent(Number(count), Number(sent));
   return [
     { name: "Sent", count: sent },
     ...(kind === "email"
@@ -24,7 +24,7 @@ function linesOf({ kind, sent, opened, clicked, skipped, skippedNoRelay, failed 
     {
       name: "Skipped",
       count: skipped,
-      note: skippedNoRelay > 0n && `${number(skippedNoRelay)} without an email provider`,
+      note: skippedNoRelay > 0n && `${formatNumber(skippedNoRelay)} without an email provider`,
     },
     { name: "Failed", count: failed },
   ];
@@ -41,14 +41,14 @@ export function Messages({ stage, report }: { stage: Stage; report: ReportRespon
     return (
       <div key={`${index} ${label}`} role="group" aria-label={label} className={style.message}>
         <h3>
-          {label} <Quiet>{action ? action.timing : otherwise}</Quiet>
+          {label} <MutedText>{action ? action.timing : otherwise}</MutedText>
         </h3>
         <dl>
-          {linesOf(counts).map(({ name, count, note }) => (
+          {countLines(counts).map(({ name, count, note }) => (
             <Fragment key={name}>
               <dt>{name}</dt>
               <dd>
-                {note && <Quiet>({note})</Quiet>} {number(count)}
+                {note && <MutedText>({note})</MutedText>} {formatNumber(count)}
               </dd>
             </Fragment>
           ))}

@@ -1,8 +1,8 @@
 // A gradual rollout in progress, and the dialog that changes its share.
 import { useState } from "react";
-import { Button, Decision, Notice, useWho } from "../../components";
-import { ShareField, shareOf } from "../../components/share-field";
-import { type JourneyInfo, Journeys, type Rollout, change, refreshAll } from "../../api";
+import { Button, ConfirmDialog, Notice, useActorFields } from "../../components";
+import { ShareField, parseShare } from "../../components/share-field";
+import { type JourneyInfo, Journeys, type Rollout, callWrite, refreshAll } from "../../api";
 
 interface Props {
   workspace: string;
@@ -11,18 +11,18 @@ interface Props {
 }
 
 function ChangeShare({ workspace, journey, rollout, close }: Props & { close: () => void }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   // A version that goes live while the dialog is open must not be replaced unseen.
   const [version] = useState(journey.liveVersion);
   const [typed, setTyped] = useState(String(rollout.share));
-  const share = shareOf(typed);
+  const share = parseShare(typed);
   const act = async () => {
-    const { text } = await change(Journeys.method.get, { workspace, journey: journey.name, version });
-    await change(Journeys.method.publish, { workspace, text, share, expectedLive: version, actor: who.actor() });
+    const { text } = await callWrite(Journeys.method.get, { workspace, journey: journey.name, version });
+    await callWrite(Journeys.method.publish, { workspace, text, share, expectedLive: version, actor: who.actor() });
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Roll out version ${version}`}
       verb={share === 100 ? "Complete rollout" : "Change share"}
       ready={share !== undefined && share !== rollout.share}
@@ -34,7 +34,7 @@ function ChangeShare({ workspace, journey, rollout, close }: Props & { close: ()
       <ShareField value={typed} set={setTyped} otherwise={rollout.previousVersion} />
       <p>Customers in progress stay on their current version.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 

@@ -3,17 +3,17 @@ import { Fragment } from "react";
 import { type Filter, Link, type WorkspaceRoute } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, IconButton, Panel } from "../../components";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { titleOf } from "../../format/states";
-import { span } from "../../format/times";
-import { entriesOf, type ReportResponse } from "../../api";
+import { formatDuration } from "../../format/times";
+import { countEntries, type ReportResponse } from "../../api";
 import style from "./stage-panel.module.css";
 import { Messages } from "./messages";
 
-type JourneyPlace = Extract<WorkspaceRoute, { page: "journey" }>;
+type JourneyRoute = Extract<WorkspaceRoute, { page: "journey" }>;
 
 /** The filter that each count links to. */
-const flagged: Record<"held" | "overdue" | "stalled" | "incident", Filter> = {
+const countFilters: Record<"held" | "overdue" | "stalled" | "incident", Filter> = {
   held: { status: ["held"] },
   overdue: { overdue: ["yes"] },
   stalled: { stalled: ["yes"] },
@@ -27,7 +27,7 @@ export default function StagePanel({
   at,
   close,
 }: {
-  place: JourneyPlace;
+  place: JourneyRoute;
   journey: Journey;
   report: ReportResponse | undefined;
   at: string;
@@ -76,14 +76,14 @@ export default function StagePanel({
       <div className={style.stage}>
         <dl>
           <dt>{ended ? `Exited as ${stage.end?.replaceAll("_", " ")}` : "In progress"}</dt>
-          <dd>{number((ended ? figures?.entered : figures?.here) ?? 0n)}</dd>
+          <dd>{formatNumber((ended ? figures?.entered : figures?.here) ?? 0n)}</dd>
           {!ended &&
             flags.map(([key, words, count]) => (
               <Fragment key={key}>
                 <dt>{words}</dt>
                 <dd>
-                  <Link className="plain-link" to={{ page: "executions", filter: { ...filter, ...flagged[key] } }}>
-                    {number(count)}
+                  <Link className="plain-link" to={{ page: "executions", filter: { ...filter, ...countFilters[key] } }}>
+                    {formatNumber(count)}
                   </Link>
                 </dd>
               </Fragment>
@@ -91,22 +91,22 @@ export default function StagePanel({
           {!ended && figures && figures.here > 0n && (
             <>
               <dt>Median time in stage</dt>
-              <dd>{span(figures.hereMedianSeconds)}</dd>
+              <dd>{formatDuration(figures.hereMedianSeconds)}</dd>
               <dt>Longest</dt>
-              <dd>{span(figures.hereLongestSeconds)}</dd>
+              <dd>{formatDuration(figures.hereLongestSeconds)}</dd>
             </>
           )}
         </dl>
         {!ended && (
           <dl>
             <dt>Entered</dt>
-            <dd>{number(figures ? entriesOf(figures) : 0n)}</dd>
+            <dd>{formatNumber(figures ? countEntries(figures) : 0n)}</dd>
             {figures && figures.completed > 0n && (
               <>
                 <dt>Median duration</dt>
-                <dd>{span(figures.medianSeconds)}</dd>
+                <dd>{formatDuration(figures.medianSeconds)}</dd>
                 <dt>90% within</dt>
-                <dd>{span(figures.p90Seconds)}</dd>
+                <dd>{formatDuration(figures.p90Seconds)}</dd>
               </>
             )}
           </dl>
@@ -122,14 +122,14 @@ export default function StagePanel({
                       <dt>{name === "" ? "Entry" : title(name)}</dt>
                       <dd>
                         {name === "" ? (
-                          number(count)
+                          formatNumber(count)
                         ) : (
                           <Link
                             to={{ page: "executions", filter: { journey: [place.name], moved: [moved] } }}
                             className="plain-link"
                             title="View these records"
                           >
-                            {number(count)}
+                            {formatNumber(count)}
                           </Link>
                         )}
                       </dd>

@@ -3,14 +3,14 @@ import { type IconName, Tag, type Tone } from "../../components";
 import { JourneyState } from "../../api";
 import { titleOf } from "../../format/states";
 
-interface Look {
+interface StateStyle {
   state: JourneyState;
   word: string;
   tone: Tone;
   icon: IconName;
 }
 
-export const looks: Look[] = [
+export const stateStyles: StateStyle[] = [
   {
     state: JourneyState.ACTIVE,
     word: "live",
@@ -37,10 +37,10 @@ export const looks: Look[] = [
   },
 ];
 
-export const lookOf = (state: JourneyState) => looks.find((look) => look.state === state) ?? looks[0];
+export const stateStyleOf = (state: JourneyState) => stateStyles.find((look) => look.state === state) ?? stateStyles[0];
 
 export function StateTag({ state }: { state: JourneyState }) {
-  const look = lookOf(state);
+  const look = stateStyleOf(state);
   return look ? (
     <Tag tone={look.tone} icon={look.icon}>
       {titleOf(look.word)}

@@ -1,14 +1,14 @@
 // The dialogs that change a journey's status or delete it.
 import { useState } from "react";
-import { Check, Decision, Notice, Tag, useWho } from "../../components";
-import { many, number } from "../../format/numbers";
+import { Checkbox, ConfirmDialog, Notice, Tag, useActorFields } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle, titleOf } from "../../format/states";
-import { change, ifSupported, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
+import { callWrite, ifSupported, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
 import style from "./state.module.css";
-import { lookOf, looks } from "./state-tag";
+import { stateStyleOf, stateStyles } from "./state-tag";
 
 /** The action that leads to each status, and its effect on customers. */
-const changes: Partial<Record<JourneyState, { verb: string; effect: string }>> = {
+const stateChanges: Partial<Record<JourneyState, { verb: string; effect: string }>> = {
   [JourneyState.ACTIVE]: { verb: "Activate", effect: "Customers enter and move through the journey." },
   [JourneyState.HELD]: {
     verb: "Pause",
@@ -21,20 +21,20 @@ const changes: Partial<Record<JourneyState, { verb: string; effect: string }>> =
   },
 };
 
-interface Deciding {
+interface DialogProps {
   workspace: string;
   journey: JourneyInfo;
   close: () => void;
 }
 
 /** For a journey that nobody is in. */
-export function DeleteJourney({ workspace, journey, close }: Deciding) {
-  const who = useWho({ why: false });
+export function DeleteJourney({ workspace, journey, close }: DialogProps) {
+  const who = useActorFields({ why: false });
   const title = journeyTitle(journey);
   const act = () =>
-    change(Journeys.method.delete, { workspace, journey: journey.name, actor: who.actor() }).finally(refreshAll);
+    callWrite(Journeys.method.delete, { workspace, journey: journey.name, actor: who.actor() }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${title}?`}
       verb="Delete journey"
       danger
@@ -49,7 +49,7 @@ export function DeleteJourney({ workspace, journey, close }: Deciding) {
         The journey is removed from all lists and no one can enter it. Customer timelines are kept. Publish it again to
         restore it.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -58,34 +58,37 @@ export function PauseNotice({ journey }: { journey: JourneyInfo }) {
   return (
     <Notice tone="warn">
       {!journey.entriesWait
-        ? `This journey is paused and refuses new entries${journey.refusedEntries > 0n ? `: ${number(journey.refusedEntries)} so far` : ""}. Change its status to let them wait instead.`
-        : `This journey is paused, with ${many(journey.waitingCustomers, "customer")} waiting to enter.`}
+        ? `This journey is paused and refuses new entries${journey.refusedEntries > 0n ? `: ${formatNumber(journey.refusedEntries)} so far` : ""}. Change its status to let them wait instead.`
+        : `This journey is paused, with ${pluralise(journey.waitingCustomers, "customer")} waiting to enter.`}
     </Notice>
   );
 }
 
-export function ChangeState({ workspace, journey, close }: Deciding) {
+export function ChangeState({ workspace, journey, close }: DialogProps) {
   const [state, setState] = useState(journey.state);
   const [discardEntries, setDiscardEntries] = useState(false);
   const [entriesWait, setEntriesWait] = useState(journey.state !== JourneyState.HELD || journey.entriesWait);
   const isHeld = state === JourneyState.HELD;
-  const waiting = journey.waitingCustomers > 0n && many(journey.waitingCustomers, "customer");
-  const who = useWho({ why: false });
+  const waiting = journey.waitingCustomers > 0n && pluralise(journey.waitingCustomers, "customer");
+  const who = useActorFields({ why: false });
   const title = journeyTitle(journey);
-  const word = lookOf(state)?.word ?? "";
+  const word = stateStyleOf(state)?.word ?? "";
   const act = () => {
     const request = { workspace, journey: journey.name, actor: who.actor() };
-    const send = (wait: boolean) => change(Journeys.method.deactivate, { ...request, mode: state, entriesWait: wait });
+    const send = (wait: boolean) =>
+      callWrite(Journeys.method.deactivate, { ...request, mode: state, entriesWait: wait });
     // Stopping a journey must work during an upgrade too. Its page then says that entries are refused.
     const deactivate = () => (state === journey.state ? send(entriesWait) : ifSupported(isHeld && entriesWait, send));
     const done =
-      state === JourneyState.ACTIVE ? change(Journeys.method.activate, { ...request, discardEntries }) : deactivate();
+      state === JourneyState.ACTIVE
+        ? callWrite(Journeys.method.activate, { ...request, discardEntries })
+        : deactivate();
     return done.finally(refreshAll);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Change the status of ${title}`}
-      verb={`${changes[state]?.verb} journey`}
+      verb={`${stateChanges[state]?.verb} journey`}
       danger={state === JourneyState.DROPPED}
       ready={state !== journey.state || (isHeld && entriesWait !== journey.entriesWait)}
       needs={who.needs}
@@ -96,7 +99,7 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
       {who.fields}
       <fieldset className={style.states}>
         <legend>Status</legend>
-        {looks.map((look) => (
+        {stateStyles.map((look) => (
           <label key={look.state}>
             <input type="radio" name="state" checked={state === look.state} onChange={() => setState(look.state)} />
             <span>
@@ -104,13 +107,13 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
                 {titleOf(look.word)}
                 {look.state === journey.state && " (current)"}
               </Tag>
-              <small>{changes[look.state]?.effect}</small>
+              <small>{stateChanges[look.state]?.effect}</small>
             </span>
           </label>
         ))}
       </fieldset>
       {isHeld && (
-        <Check
+        <Checkbox
           label="Let new entries wait"
           hint="Otherwise, customers who would enter during the pause are refused, not queued. They are also refused while a server upgrade is unfinished."
           checked={entriesWait}
@@ -118,7 +121,7 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
         />
       )}
       {waiting && state === JourneyState.ACTIVE && (
-        <Check
+        <Checkbox
           label={`Discard the entries of ${waiting} who waited`}
           hint="This also cancels any waiting enrolment of an audience. Otherwise they enter now, within the journey’s entry limits. Dates and audience changes over 24 hours old are skipped."
           checked={discardEntries}
@@ -130,6 +133,6 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
           This discards the entries of {waiting} who waited, and cancels any waiting enrolment.
         </Notice>
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }

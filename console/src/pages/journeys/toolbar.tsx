@@ -1,23 +1,23 @@
 // The view options, totals and analytics links above a journey's canvas.
-import { go, Link, type WorkspaceRoute, type Show } from "../../routing";
-import { Choice, Explanation, Picker } from "../../components";
-import { many, number } from "../../format/numbers";
-import { date } from "../../format/times";
-import { convertedOf, type JourneyInfo, ratedOf, type ReportResponse } from "../../api";
+import { navigate, Link, type WorkspaceRoute, type JourneyMetric } from "../../routing";
+import { ChoiceGroup, Explanation, Picker } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { formatDate } from "../../format/times";
+import { formatConversionRate, type JourneyInfo, conversionDenominator, type ReportResponse } from "../../api";
 import { useCan } from "../../api/access/can";
 import style from "./journeys.module.css";
 
-const showWords: (readonly [Show, string])[] = [
+const metricLabels: (readonly [JourneyMetric, string])[] = [
   ["customers", "Customers"],
   ["time", "Time"],
   ["flow", "Flow"],
 ];
 
-export type JourneyPlace = Extract<WorkspaceRoute, { page: "journey" }>;
+export type JourneyRoute = Extract<WorkspaceRoute, { page: "journey" }>;
 
 interface ToolbarProps {
-  place: JourneyPlace;
-  show: Show;
+  place: JourneyRoute;
+  show: JourneyMetric;
   as: "drawing" | "table";
   info: JourneyInfo | undefined;
   report: ReportResponse | undefined;
@@ -31,21 +31,21 @@ export function Toolbar({ place, show, as, info, report }: ToolbarProps) {
   return (
     <div className={style.bar}>
       {seesReports && (
-        <Choice
+        <ChoiceGroup
           label="Metric"
           value={show}
-          options={showWords}
-          choose={(next) => go({ ...place, show: next === "customers" ? undefined : next }, true)}
+          options={metricLabels}
+          choose={(next) => navigate({ ...place, show: next === "customers" ? undefined : next }, true)}
         />
       )}
-      <Choice
+      <ChoiceGroup
         label="View"
         value={as}
         options={[
           ["drawing", "Canvas"],
           ["table", "Table"],
         ]}
-        choose={(next) => go({ ...place, as: next }, true)}
+        choose={(next) => navigate({ ...place, as: next }, true)}
       />
       {info && info.versions.length > 1 && (
         <Picker
@@ -55,20 +55,20 @@ export function Toolbar({ place, show, as, info, report }: ToolbarProps) {
             { value: "0", label: "All customers, live version" },
             ...info.versions.toReversed().map((one) => ({
               value: String(one.version),
-              label: `Version ${one.version}, ${date(one.publishedAt)}${one.actor && `, ${one.actor}`}${one.note && `: ${one.note}`}`,
+              label: `Version ${one.version}, ${formatDate(one.publishedAt)}${one.actor && `, ${one.actor}`}${one.note && `: ${one.note}`}`,
             })),
           ]}
-          choose={(next) => go({ ...place, version: Number(next) || undefined }, true)}
+          choose={(next) => navigate({ ...place, version: Number(next) || undefined }, true)}
         />
       )}
       {report && (
         <span>
-          {number(report.started)} entered · {number(report.active)} in progress
-          {version !== undefined && report.migratedIn > 0n && ` · ${number(report.migratedIn)} migrated in`}
-          {version !== undefined && report.migratedOut > 0n && ` · ${number(report.migratedOut)} migrated out`}
-          {ratedOf(report) > 0n && ` · converted ${convertedOf(report)}`}
+          {formatNumber(report.started)} entered · {formatNumber(report.active)} in progress
+          {version !== undefined && report.migratedIn > 0n && ` · ${formatNumber(report.migratedIn)} migrated in`}
+          {version !== undefined && report.migratedOut > 0n && ` · ${formatNumber(report.migratedOut)} migrated out`}
+          {conversionDenominator(report) > 0n && ` · converted ${formatConversionRate(report)}`}
           {report.missingShards.length > 0 &&
-            ` · excludes ${many(report.missingShards.length, "unavailable shard")}`}{" "}
+            ` · excludes ${pluralise(report.missingShards.length, "unavailable shard")}`}{" "}
           <Explanation />
         </span>
       )}

@@ -1,10 +1,10 @@
 // A journey's versions, with the customers in progress on each: migrate them, or roll back.
 import { useState } from "react";
-import { go, Link } from "../../routing";
-import { Button, type Column, Decision, Panel, Quiet, Table, Tag, useWho } from "../../components";
+import { navigate, Link } from "../../routing";
+import { Button, type Column, ConfirmDialog, Panel, MutedText, Table, Tag, useActorFields } from "../../components";
 import { MigrationForm } from "../../components/migration";
-import { number } from "../../format/numbers";
-import { date } from "../../format/times";
+import { formatNumber } from "../../format/numbers";
+import { formatDate } from "../../format/times";
 import { type JourneyInfo, Journeys, type VersionInfo, refreshAll, useRead } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useCanMigrate, useMigration } from "../../api/journeys/migrations";
@@ -19,7 +19,7 @@ interface Props {
 type DialogProps = Props & { version: number; close: () => void };
 
 function MigrateVersion({ workspace, title, journey, version, close }: DialogProps) {
-  const who = useWho();
+  const who = useActorFields();
   const [to] = useState(journey.liveVersion);
   const share = journey.rollout?.share;
   const migration = useMigration({
@@ -34,10 +34,10 @@ function MigrateVersion({ workspace, title, journey, version, close }: DialogPro
   const act = async () => {
     const batch = await migration.start(who.actor(), who.reason);
     void refreshAll();
-    go({ page: "batches", workspace, number: batch });
+    navigate({ page: "batches", workspace, number: batch });
   };
   return (
-    <Decision
+    <ConfirmDialog
       wide
       title={`Migrate ${title} from version ${version} to version ${to}`}
       verb="Start migration"
@@ -54,7 +54,7 @@ function MigrateVersion({ workspace, title, journey, version, close }: DialogPro
       )}
       <MigrationForm {...migration.form} title={stageTitle} />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -90,12 +90,12 @@ export default function Versions(props: Props) {
       title: "Published",
       render: ({ publishedAt, actor, note }) => (
         <>
-          {date(publishedAt)}
-          {actor && `, ${actor}`} {note && <Quiet>{note}</Quiet>}
+          {formatDate(publishedAt)}
+          {actor && `, ${actor}`} {note && <MutedText>{note}</MutedText>}
         </>
       ),
     },
-    { key: "active", title: "In progress", number: true, render: ({ active }) => number(active) },
+    { key: "active", title: "In progress", number: true, render: ({ active }) => formatNumber(active) },
     {
       key: "actions",
       title: "Actions",

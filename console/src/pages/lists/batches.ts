@@ -22,12 +22,12 @@ export interface Person {
   result?: Enrolment;
 }
 
-export const timeout = 60_000;
+export const TIMEOUT_MS = 60_000;
 const batchSize = 200;
 const batchBytes = 1 << 20;
-const attempts = 4;
+const MAX_ATTEMPTS = 4;
 
-const pause = (attempt: number) =>
+const backOff = (attempt: number) =>
   new Promise((resume) => {
     setTimeout(resume, 500 * attempt);
   });
@@ -35,7 +35,7 @@ const pause = (attempt: number) =>
 export async function readAll(request: FileRequest, signal: AbortSignal): Promise<AudienceRow[]> {
   let rows: AudienceRow[] = [];
   for (;;) {
-    const page = await call(Audiences.method.read, { ...request, offset: rows.length }, signal, timeout);
+    const page = await call(Audiences.method.read, { ...request, offset: rows.length }, signal, TIMEOUT_MS);
     rows = rows.concat(page.rows);
     if (page.rows.length === 0 || rows.length >= page.total) return rows;
   }
@@ -56,27 +56,27 @@ export function* batchesOf<T extends { row: AudienceRow }>(people: readonly T[])
 }
 
 /** Sends one batch, and retries while the server is busy. People with the status `RETRY` are still undecided. */
-export async function submit(campaign: Campaign, batch: readonly Person[], dryRun: boolean): Promise<Person[]> {
+export async function submitBatch(campaign: Campaign, batch: readonly Person[], dryRun: boolean): Promise<Person[]> {
   const decided: Person[] = [];
   let waiting = batch;
   for (let attempt = 1; ; attempt += 1) {
     try {
       const members = waiting.flatMap(({ row }) => row.member ?? []);
-      const { results } = await call(Audiences.method.enrol, { ...campaign, members, dryRun }, undefined, timeout);
+      const { results } = await call(Audiences.method.enrol, { ...campaign, members, dryRun }, undefined, TIMEOUT_MS);
       const undecided: Person[] = [];
       for (const [index, person] of waiting.entries()) {
         const result = results[index];
         // On a retry, assume that "already enrolled" means an earlier attempt succeeded and its response was lost.
         const wasOurs = !dryRun && attempt > 1 && result?.status === EnrolmentStatus.ALREADY_ENROLLED;
-        if (result?.status === EnrolmentStatus.RETRY && attempt < attempts) undecided.push(person);
+        if (result?.status === EnrolmentStatus.RETRY && attempt < MAX_ATTEMPTS) undecided.push(person);
         else decided.push(wasOurs ? person : { row: person.row, result });
       }
       waiting = undecided;
       if (waiting.length === 0) return decided;
     } catch (error) {
-      if (attempt === attempts || !toApiError(error).passing) throw error;
+      if (attempt === MAX_ATTEMPTS || !toApiError(error).passing) throw error;
     }
-    await pause(attempt);
+    await backOff(attempt);
   }
 }
 
@@ -94,15 +94,15 @@ export const optsOut = ({ result }: Contact) =>
 /** Imports the pending rows of a batch, and retries while the server is busy. Some may still be pending afterwards. */
 export async function importBatch(workspace: string, batch: readonly Contact[], dryRun: boolean): Promise<Contact[]> {
   const all = batch.map(({ row, result }) => ({ row, result }));
-  for (let attempt = 1; attempt <= attempts && all.some(isPending); attempt += 1) {
-    if (attempt > 1) await pause(attempt);
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS && all.some(isPending); attempt += 1) {
+    if (attempt > 1) await backOff(attempt);
     const waiting = all.filter(isPending);
     try {
       const customers = waiting.flatMap(({ row }) => row.customer ?? []);
-      const { results } = await call(Customers.method.import, { workspace, customers, dryRun }, undefined, timeout);
+      const { results } = await call(Customers.method.import, { workspace, customers, dryRun }, undefined, TIMEOUT_MS);
       for (const [index, contact] of waiting.entries()) contact.result = results[index];
     } catch (error) {
-      if (attempt === attempts || !toApiError(error).passing) throw error;
+      if (attempt === MAX_ATTEMPTS || !toApiError(error).passing) throw error;
     }
   }
   return all;
@@ -120,7 +120,7 @@ export const hasStatus = (status: EnrolmentStatus) => (person: Person) =>
   (person.result?.status ?? EnrolmentStatus.REJECTED) === status;
 
 /** How often each text occurs, most frequent first. */
-export function tally(texts: readonly string[]): [string, number][] {
+export function countOccurrences(texts: readonly string[]): [string, number][] {
   const counts = new Map<string, number>();
   for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
   return [...counts].toSorted((a, b) => b[1] - a[1]);

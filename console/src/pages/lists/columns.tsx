@@ -1,8 +1,8 @@
 // The mapping of a file's columns, a preview of its first rows, and the rows with problems.
-import { type Column, Panel, Quiet, Table, Tag } from "../../components";
-import { number } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { type ImportedOptOut, readJson, showPlain } from "../../api";
+import { type Column, Panel, MutedText, Table, Tag } from "../../components";
+import { formatNumber } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { type ImportedOptOut, readJson, formatPlainValue } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
 import { SuppressionReason } from "../../api/messaging/suppressions";
 import style from "./lists.module.css";
@@ -126,7 +126,7 @@ export function Mapping({ columns, set, hasData, consent }: MappingProps) {
 }
 
 const entriesOf = (json?: Uint8Array) => (json ? Object.entries(readJson(json) as Record<string, unknown>) : []);
-const placeOf = ({ file, line }: AudienceRow) => (file === "" ? String(line) : `${file}:${line}`);
+const rowLocation = ({ file, line }: AudienceRow) => (file === "" ? String(line) : `${file}:${line}`);
 
 function optOutLabel({ address, reason, onlyIfNew }: ImportedOptOut) {
   if (reason === SuppressionReason.HARD_BOUNCE) return "Bounced";
@@ -140,13 +140,13 @@ function Values({ row: { member, customer, error } }: { row: AudienceRow }) {
     <span className={style.values}>
       {error !== "" && (
         <Tag tone="warn" icon="warning">
-          {sentence(error)}
+          {toSentence(error)}
         </Tag>
       )}
       {[...identifiers, ...entriesOf(person?.attributes), ...entriesOf(member?.data)].map(([name, value], index) => (
         // oxlint-disable-next-line react/no-array-index-key
         <span key={index}>
-          <Quiet>{name}</Quiet> {showPlain(value)}
+          <MutedText>{name}</MutedText> {formatPlainValue(value)}
         </span>
       ))}
       {[...new Set(customer?.optOuts.map(optOutLabel))].map((label) => (
@@ -159,7 +159,7 @@ function Values({ row: { member, customer, error } }: { row: AudienceRow }) {
 }
 
 const previewColumns: Column<AudienceRow>[] = [
-  { key: "line", title: "Line", number: true, render: ({ line }) => number(line) },
+  { key: "line", title: "Line", number: true, render: ({ line }) => formatNumber(line) },
   {
     key: "person",
     title: "Person",
@@ -170,23 +170,23 @@ const previewColumns: Column<AudienceRow>[] = [
 ];
 
 export const Preview = ({ rows }: { rows: readonly AudienceRow[] }) => (
-  <Table caption="Preview" columns={previewColumns} rows={rows} keyOf={placeOf} />
+  <Table caption="Preview" columns={previewColumns} rows={rows} keyOf={rowLocation} />
 );
 
-interface Remark {
+interface RowProblem {
   row: AudienceRow;
   result?: { reason: string };
 }
 
-const reasonOf = ({ row, result }: Remark) => sentence(row.error || (result?.reason ?? ""));
+const reasonOf = ({ row, result }: RowProblem) => toSentence(row.error || (result?.reason ?? ""));
 
-const remarkColumns: Column<Remark>[] = [
+const problemColumns: Column<RowProblem>[] = [
   {
     key: "line",
     title: "Line",
     number: true,
-    render: ({ row }) => placeOf(row),
-    saved: [["line", ({ row }) => placeOf(row)]],
+    render: ({ row }) => rowLocation(row),
+    saved: [["line", ({ row }) => rowLocation(row)]],
   },
   {
     key: "person",
@@ -199,9 +199,9 @@ const remarkColumns: Column<Remark>[] = [
 ];
 
 /** Rows that were rejected or have a warning, which can be saved as `file`. */
-export const Remarks = ({ title, file, rows }: { title: string; file: string; rows: readonly Remark[] }) =>
+export const RowProblems = ({ title, file, rows }: { title: string; file: string; rows: readonly RowProblem[] }) =>
   rows.length > 0 && (
     <Panel title={title} flush>
-      <Table caption={title} columns={remarkColumns} rows={rows} keyOf={({ row }) => placeOf(row)} file={file} />
+      <Table caption={title} columns={problemColumns} rows={rows} keyOf={({ row }) => rowLocation(row)} file={file} />
     </Panel>
   );

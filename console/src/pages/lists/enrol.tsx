@@ -1,21 +1,21 @@
 // Enrols a list of people from a file in a journey. The server reads the file and proposes how to use its columns.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
-  Check,
-  Empty,
+  Checkbox,
+  EmptyState,
   Page,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
   TextField,
   ErrorBox,
-  Waiting,
+  LoadingSkeleton,
 } from "../../components";
-import { quoted } from "../../format/shell";
+import { shellQuote } from "../../format/shell";
 import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
 import { Access } from "../../api/access/access";
@@ -23,8 +23,8 @@ import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
 import { useJourneys } from "../../api/journeys/journey";
 import style from "./lists.module.css";
 import { sharedData } from "./batches";
-import { FileField, Reading, useReading } from "./reading";
-import { Run } from "./run";
+import { FileField, ParsedFileView, useParsedFile } from "./reading";
+import { EnrolmentRun } from "./run";
 
 /** The feature level from which a cluster can record a file's opt-outs. */
 const importLevel = 10;
@@ -50,7 +50,7 @@ function Form({
   const [values, setValues] = useState<Record<string, string>>({});
   const [again, setAgain] = useState(false);
   const [reviewing, setReviewing] = useState(false);
-  const reading = useReading(
+  const reading = useParsedFile(
     workspace,
     recordsOptOuts ? ListPurpose.ENROL_AND_OPT_OUT : ListPurpose.UNSPECIFIED,
     journey,
@@ -73,7 +73,7 @@ function Form({
               label="Journey"
               value={journey}
               hint={types.length === 1 && `Each person gets the signal ${type}.`}
-              onChange={({ target }) => go({ ...place, journey: target.value }, true)}
+              onChange={({ target }) => navigate({ ...place, journey: target.value }, true)}
             >
               <option value="" disabled>
                 Choose a journey
@@ -99,11 +99,13 @@ function Form({
             <FileField label="CSV file" reading={reading} />
           </div>
         </Panel>
-        <Reading reading={reading} consentHint="People who must not be contacted are left out">
+        <ParsedFileView reading={reading} consentHint="People who must not be contacted are left out">
           {unmapped.length > 0 && (
             <Panel title="Signal data for everyone">
               <div className={style.stack}>
-                <Quiet>The journey reads these fields, and no column provides them. Fill in any that it needs.</Quiet>
+                <MutedText>
+                  The journey reads these fields, and no column provides them. Fill in any that it needs.
+                </MutedText>
                 <div className={style.fields}>
                   {unmapped.map((name) => (
                     <TextField
@@ -117,18 +119,18 @@ function Form({
               </div>
             </Panel>
           )}
-        </Reading>
+        </ParsedFileView>
         {file && (
           <>
             {file.consentColumns.length > 0 && level >= importLevel && (
-              <Check
+              <Checkbox
                 label="Record the file’s opt-outs"
                 hint="Later broadcasts and journeys then leave these people out too. A blank or pending cell doesn’t unsubscribe anyone."
                 checked={recordsOptOuts}
                 onChange={({ target }) => setWantsOptOuts(target.checked)}
               />
             )}
-            <Check
+            <Checkbox
               label="Also enrol people who have already finished this journey"
               hint="The journey’s re-entry rule still applies."
               checked={again}
@@ -138,13 +140,15 @@ function Form({
               <Button look="primary" disabled={!reading.isReady || type === ""} onClick={() => setReviewing(true)}>
                 Review
               </Button>
-              <Quiet>Nothing is sent until you confirm.</Quiet>
+              <MutedText>Nothing is sent until you confirm.</MutedText>
             </div>
           </>
         )}
-        <AsCommand>{`sojourn customer enrol ${journey === "" ? "JOURNEY" : quoted(journey)} people.csv${recordsOptOuts ? " --record-opt-outs" : ""}${reading.flags}`}</AsCommand>
+        <CliEquivalent>{`sojourn customer enrol ${journey === "" ? "JOURNEY" : shellQuote(journey)} people.csv${recordsOptOuts ? " --record-opt-outs" : ""}${reading.flags}`}</CliEquivalent>
       </div>
-      {reviewing && <Run file={request} campaign={campaign} missing={missing} back={() => setReviewing(false)} />}
+      {reviewing && (
+        <EnrolmentRun file={request} campaign={campaign} missing={missing} back={() => setReviewing(false)} />
+      )}
     </>
   );
 }
@@ -166,13 +170,13 @@ export default function EnrolPage({ place }: { place: Extract<WorkspaceRoute, { 
         error ? (
           <ErrorBox error={error} again={again} />
         ) : (
-          <Waiting />
+          <LoadingSkeleton />
         )
       ) : data.journeys.length > 0 ? (
         <Form place={place} journeys={data.journeys} />
       ) : (
         <Panel>
-          <Empty
+          <EmptyState
             title="No published journeys"
             action={
               <Link to={{ page: "journeys" }} className={buttonClass()}>
@@ -182,7 +186,7 @@ export default function EnrolPage({ place }: { place: Extract<WorkspaceRoute, { 
           >
             Publish a journey first, then come back to enrol people in it. To add people without a journey,{" "}
             <Link to={{ page: "customer-import" }}>import them</Link>.
-          </Empty>
+          </EmptyState>
         </Panel>
       )}
     </Page>

@@ -3,18 +3,27 @@ import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../components";
 import type { ApiError } from "../../format/api-error";
-import { many, number } from "../../format/numbers";
-import { moment } from "../../format/times";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { formatDateTime } from "../../format/times";
 import { ImportStatus, refreshAll, toApiError } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";
-import { batchesOf, type Contact, type FileRequest, importBatch, isPending, optsOut, readAll, tally } from "./batches";
-import { Remarks } from "./columns";
+import {
+  batchesOf,
+  type Contact,
+  type FileRequest,
+  importBatch,
+  isPending,
+  optsOut,
+  readAll,
+  countOccurrences,
+} from "./batches";
+import { RowProblems } from "./columns";
 import { useRun } from "./use-run";
 
 type Request = FileRequest & { workspace: string };
 
-interface State {
+interface ImportState {
   phase: "checking" | "review" | "importing" | "stopped" | "finished";
   contacts: Contact[];
   /** The number of rows processed in this phase. */
@@ -22,7 +31,7 @@ interface State {
   error?: ApiError;
 }
 
-const initial: State = { phase: "checking", contacts: [], done: 0 };
+const initialState: ImportState = { phase: "checking", contacts: [], done: 0 };
 const headings = {
   checking: "Checking the file",
   review: "Review",
@@ -31,13 +40,13 @@ const headings = {
   finished: "Import finished",
 };
 
-const customers = (count: number) => many(count, "customer");
+const formatCustomerCount = (count: number) => pluralise(count, "customer");
 const statusOf = ({ row, result }: Contact) => (row.error === "" ? result?.status : ImportStatus.REJECTED);
-const changes = (one: Contact) =>
+const causesChange = (one: Contact) =>
   optsOut(one) || statusOf(one) === ImportStatus.NEW || statusOf(one) === ImportStatus.CHANGED;
 
 function useImport(file: Request) {
-  const [state, setState] = useState(initial);
+  const [state, setState] = useState(initialState);
 
   /** Sends the pending rows, and puts their results into `contacts`. */
   const send = async (phase: "checking" | "importing", contacts: Contact[], signal: AbortSignal) => {
@@ -58,7 +67,7 @@ function useImport(file: Request) {
       await send("checking", contacts, signal);
       if (!signal.aborted) setState({ phase: "review", contacts, done: 0 });
     } catch (thrown) {
-      if (!signal.aborted) setState({ ...initial, error: toApiError(thrown) });
+      if (!signal.aborted) setState({ ...initialState, error: toApiError(thrown) });
     }
   };
 
@@ -77,7 +86,7 @@ function useImport(file: Request) {
   };
 
   const checkAgain = () => {
-    setState(initial);
+    setState(initialState);
     void check(begin());
   };
   return { ...state, checkAgain, run, stop };
@@ -97,28 +106,29 @@ function Effects({ workspace, contacts, isReview }: { workspace: string; contact
       <ul className={style.details}>
         {unsubscribed > 0 && (
           <li>
-            {customers(unsubscribed)} {willBe}unsubscribed.
+            {formatCustomerCount(unsubscribed)} {willBe}unsubscribed.
           </li>
         )}
         {suppressed > 0 && (
           <li>
-            {many(suppressed, "address", "addresses")} {willBe}added to the suppression list.
+            {pluralise(suppressed, "address", "addresses")} {willBe}added to the suppression list.
           </li>
         )}
         {staying > 0 && (
-          <li>{customers(staying)} will stay unsubscribed, although the file lists them as subscribed.</li>
+          <li>{formatCustomerCount(staying)} will stay unsubscribed, although the file lists them as subscribed.</li>
         )}
         {isReview && <li>Audiences will be updated without starting their journeys.</li>}
       </ul>
-      {tally(dates.map(({ journey }) => journey)).map(([journey, count]) => (
+      {countOccurrences(dates.map(({ journey }) => journey)).map(([journey, count]) => (
         <Notice key={journey} tone="warn">
-          {many(count, "date entry", "date entries")} {willBe}scheduled for {titles.journey(journey)}. The first is on{" "}
-          {moment(dates.find((date) => date.journey === journey)?.at ?? 0n)}.
+          {pluralise(count, "date entry", "date entries")} {willBe}scheduled for {titles.journey(journey)}. The first is
+          on {formatDateTime(dates.find((date) => date.journey === journey)?.at ?? 0n)}.
         </Notice>
       ))}
-      {tally(results.flatMap((result) => result.runningJourneys)).map(([journey, count]) => (
+      {countOccurrences(results.flatMap((result) => result.runningJourneys)).map(([journey, count]) => (
         <Notice key={journey} tone="warn">
-          {titles.journey(journey)} is already running for {customers(count)}, and may react to their new values.
+          {titles.journey(journey)} is already running for {formatCustomerCount(count)}, and may react to their new
+          values.
         </Notice>
       ))}
     </>
@@ -139,7 +149,7 @@ export function ImportRun({ file, back }: { file: Request; back: () => void }) {
             <>
               <progress aria-label={headings[phase]} max={total || 1} value={total === 0 ? undefined : done} />
               <p>
-                {total > 0 && `${number(done)} of ${many(total, "row")}. `}
+                {total > 0 && `${formatNumber(done)} of ${pluralise(total, "row")}. `}
                 {phase === "checking" ? "Nothing has changed yet." : "Keep this page open until it finishes."}
               </p>
             </>
@@ -154,7 +164,7 @@ export function ImportRun({ file, back }: { file: Request; back: () => void }) {
 
   const isReview = phase === "review";
   const having = (status: ImportStatus) => contacts.filter((one) => statusOf(one) === status);
-  const count = (status: ImportStatus) => number(having(status).length);
+  const count = (status: ImportStatus) => formatNumber(having(status).length);
   const warnings = contacts.filter((one) => statusOf(one) !== ImportStatus.REJECTED && one.result?.reason);
   return (
     <>
@@ -168,13 +178,13 @@ export function ImportRun({ file, back }: { file: Request; back: () => void }) {
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
             <Notice tone="warn">
-              {many(contacts.filter(isPending).length, "row")} still to import. Continue now, or upload the file again
-              later.
+              {pluralise(contacts.filter(isPending).length, "row")} still to import. Continue now, or upload the file
+              again later.
             </Notice>
           )}
           <div className={style.buttons}>
             <Button onClick={back}>Back</Button>
-            {phase === "stopped" || (isReview && contacts.some(changes)) ? (
+            {phase === "stopped" || (isReview && contacts.some(causesChange)) ? (
               <Button look="primary" onClick={() => void run()}>
                 {isReview ? "Import" : "Continue"}
               </Button>
@@ -186,8 +196,8 @@ export function ImportRun({ file, back }: { file: Request; back: () => void }) {
           </div>
         </div>
       </Panel>
-      <Remarks title="Rejected rows" file="rejected-rows" rows={having(ImportStatus.REJECTED)} />
-      <Remarks title="Warnings" file="warnings" rows={warnings} />
+      <RowProblems title="Rejected rows" file="rejected-rows" rows={having(ImportStatus.REJECTED)} />
+      <RowProblems title="Warnings" file="warnings" rows={warnings} />
     </>
   );
 }

@@ -1,19 +1,19 @@
 // The steps that importing and enrolling share: choosing a file, and checking how the server reads it.
 import { type ReactNode, useState } from "react";
-import { ErrorBox, Notice, Panel, Quiet, TextField, Waiting } from "../../components";
+import { ErrorBox, Notice, Panel, MutedText, TextField, LoadingSkeleton } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
 import { fieldErrors } from "../../format/api-error";
 import { newId } from "../../format/ids";
-import { bytes, many, number } from "../../format/numbers";
-import { quoted } from "../../format/shell";
-import { sentence } from "../../format/states";
+import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
+import { toSentence } from "../../format/states";
 import { zoneName } from "../../format/times";
-import { call, useAnswer, useSettled } from "../../api";
+import { call, useApiQuery, useDebounced } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences/audiences";
-import { timeout } from "./batches";
+import { TIMEOUT_MS } from "./batches";
 import { Mapping, Preview } from "./columns";
 
-const mostBytes = 8 * 1024 * 1024;
+const MAX_FILE_BYTES = 8 * 1024 * 1024;
 const previewRows = 5;
 
 interface Upload {
@@ -23,10 +23,10 @@ interface Upload {
   error?: string;
 }
 
-async function load(file: File): Promise<Upload> {
+async function readUpload(file: File): Promise<Upload> {
   const id = newId();
-  if (file.size > mostBytes)
-    return { id, error: `This file is ${bytes(file.size)}. Split it into files of up to 8 MiB.` };
+  if (file.size > MAX_FILE_BYTES)
+    return { id, error: `This file is ${formatBytes(file.size)}. Split it into files of up to 8 MiB.` };
   try {
     return { id, name: file.name, content: new Uint8Array(await file.arrayBuffer()) };
   } catch {
@@ -35,7 +35,7 @@ async function load(file: File): Promise<Upload> {
 }
 
 /** The server's reading of a file, with its proposed columns until the user changes them. */
-export function useReading(workspace: string, purpose: ListPurpose, journey = "") {
+export function useParsedFile(workspace: string, purpose: ListPurpose, journey = "") {
   const [upload, setUpload] = useState<Upload>();
   const canRead = upload?.content !== undefined && (purpose === ListPurpose.IMPORT || journey !== "");
   const source = `${upload?.id} ${journey}`;
@@ -44,7 +44,7 @@ export function useReading(workspace: string, purpose: ListPurpose, journey = ""
   const [answered, setAnswered] = useState<{ upload?: string; consent: string[] }>({ consent: [] });
   const consent = answered.upload === upload?.id ? answered.consent : [];
   const wanted = JSON.stringify([source, chosen, consent, purpose]);
-  const isSettled = useSettled(wanted, 300) === wanted || chosen === undefined;
+  const isSettled = useDebounced(wanted, 300) === wanted || chosen === undefined;
   const request = {
     workspace,
     journey,
@@ -55,11 +55,11 @@ export function useReading(workspace: string, purpose: ListPurpose, journey = ""
     consent,
     timeZone: zoneName(),
   };
-  const read = useAnswer(
+  const read = useApiQuery(
     ["list", source, wanted],
     async (signal) => ({
       wanted,
-      file: await call(Audiences.method.read, { ...request, pageSize: previewRows }, signal, timeout),
+      file: await call(Audiences.method.read, { ...request, pageSize: previewRows }, signal, TIMEOUT_MS),
     }),
     { every: false, keep: 2, when: canRead && isSettled },
   );
@@ -72,16 +72,16 @@ export function useReading(workspace: string, purpose: ListPurpose, journey = ""
     canRead,
     ...fieldErrors(read.error, { file: "file" }),
     file: read.data?.file,
-    flags: consent.map((answer) => ` --consent ${quoted(answer)}`).join(""),
+    flags: consent.map((answer) => ` --consent ${shellQuote(answer)}`).join(""),
     isReady: read.data?.wanted === wanted && read.data.file.problem === "",
     setConsent: (next: string[]) => setAnswered({ upload: upload?.id, consent: next }),
     setColumns: (next: AudienceColumn[]) => setEdited({ source, columns: next }),
   };
 }
 
-type State = ReturnType<typeof useReading>;
+type ParsedFileState = ReturnType<typeof useParsedFile>;
 
-export function FileField({ label, reading }: { label: string; reading: State }) {
+export function FileField({ label, reading }: { label: string; reading: ParsedFileState }) {
   const { upload, setUpload, errors } = reading;
   return (
     <TextField
@@ -92,7 +92,7 @@ export function FileField({ label, reading }: { label: string; reading: State })
       error={upload?.error ?? errors.file}
       onChange={({ target }) => {
         const [chosen] = target.files ?? [];
-        if (chosen) void load(chosen).then(setUpload);
+        if (chosen) void readUpload(chosen).then(setUpload);
         else setUpload(undefined);
       }}
     />
@@ -100,12 +100,12 @@ export function FileField({ label, reading }: { label: string; reading: State })
 }
 
 /** The file's columns, consent and first rows. Any children come before the rows. */
-export function Reading({
+export function ParsedFileView({
   reading,
   consentHint,
   children,
 }: {
-  reading: State;
+  reading: ParsedFileState;
   consentHint: string;
   children?: ReactNode;
 }) {
@@ -114,12 +114,12 @@ export function Reading({
   return (
     <>
       {rest && <ErrorBox error={rest} again={read.again} />}
-      {!file && reading.canRead && !read.error && <Waiting what="Reading the file" />}
+      {!file && reading.canRead && !read.error && <LoadingSkeleton what="Reading the file" />}
       {file && (
         <>
           {file.notes.map((note) => (
             <Notice key={note} tone="warn">
-              {sentence(note)}
+              {toSentence(note)}
             </Notice>
           ))}
           <Panel
@@ -127,7 +127,7 @@ export function Reading({
             beside={
               columns.some(
                 ({ format, samples }) => format >= ColumnFormat.TIME && samples.some((text) => text.includes(":")),
-              ) && <Quiet>Times without an offset are in {zoneName()}</Quiet>
+              ) && <MutedText>Times without an offset are in {zoneName()}</MutedText>
             }
             flush
           >
@@ -139,7 +139,7 @@ export function Reading({
             />
           </Panel>
           {file.consentColumns.length > 0 && (
-            <Panel title="Consent" beside={<Quiet>{consentHint}</Quiet>}>
+            <Panel title="Consent" beside={<MutedText>{consentHint}</MutedText>}>
               <ConsentColumns columns={file.consentColumns} answers={request.consent} set={setConsent} />
             </Panel>
           )}
@@ -148,17 +148,17 @@ export function Reading({
             <Panel
               title="Preview"
               beside={
-                <Quiet>
-                  {many(file.total, "row")}
-                  {file.rejected > 0 && `, of which ${number(file.rejected)} cannot be imported`}
-                </Quiet>
+                <MutedText>
+                  {pluralise(file.total, "row")}
+                  {file.rejected > 0 && `, of which ${formatNumber(file.rejected)} cannot be imported`}
+                </MutedText>
               }
               flush
             >
               <Preview rows={file.rows} />
             </Panel>
           ) : (
-            !hasQuestions(file.consentColumns) && <Notice tone="bad">{sentence(file.problem)}</Notice>
+            !hasQuestions(file.consentColumns) && <Notice tone="bad">{toSentence(file.problem)}</Notice>
           )}
         </>
       )}

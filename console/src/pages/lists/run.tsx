@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import { list, many, number } from "../../format/numbers";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
@@ -19,13 +19,13 @@ import {
   type Person,
   readAll,
   recordOptOuts,
-  submit,
-  tally,
+  submitBatch,
+  countOccurrences,
 } from "./batches";
-import { Remarks } from "./columns";
+import { RowProblems } from "./columns";
 import { useRun } from "./use-run";
 
-interface State {
+interface EnrolmentState {
   phase: "checking" | "review" | "enrolling" | "stopped" | "finished";
   /** People who are still to be checked or enrolled. After the check, only those whom the review counted. */
   waiting: Person[];
@@ -35,14 +35,14 @@ interface State {
   error?: ApiError;
 }
 
-const initial: State = { phase: "checking", waiting: [], settled: [], total: 0 };
+const initialState: EnrolmentState = { phase: "checking", waiting: [], settled: [], total: 0 };
 
-const people = (count: number) => many(count, "person", "people");
+const formatPeopleCount = (count: number) => pluralise(count, "person", "people");
 const isEnrolled = hasStatus(EnrolmentStatus.ENROLLED);
 const isUndecided = hasStatus(EnrolmentStatus.RETRY);
 
 function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: string }) {
-  const [state, setState] = useState(initial);
+  const [state, setState] = useState(initialState);
   // The rows whose opt-outs the review found to be new.
   const [optOuts, setOptOuts] = useState<Contact[]>([]);
 
@@ -53,7 +53,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
       const checked = all.filter(({ row }) => !row.member);
       let done = 0;
       for (const batch of batchesOf(members)) {
-        checked.push(...(await submit(campaign, batch, true)));
+        checked.push(...(await submitBatch(campaign, batch, true)));
         if (signal.aborted) return;
         done += batch.length;
         setState({ phase: "checking", waiting: members.slice(done), settled: [], total: members.length });
@@ -71,7 +71,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
   const enrol = async () => {
     const signal = begin();
     let { waiting, settled } = state;
-    const update = (phase: State["phase"], error?: ApiError) =>
+    const update = (phase: EnrolmentState["phase"], error?: ApiError) =>
       setState({ phase, waiting, settled, total: state.total, error });
     update("enrolling");
     let error: ApiError | undefined;
@@ -79,7 +79,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
     try {
       isRecorded = !(await recordOptOuts(campaign.workspace, optOuts, false)).some(isPending);
       for (const batch of batchesOf(isRecorded ? state.waiting : [])) {
-        const results = await submit(campaign, batch, false);
+        const results = await submitBatch(campaign, batch, false);
         const undecided = results.filter(isUndecided).map(({ row }) => row);
         settled = settled.concat(results.filter((one) => !isUndecided(one)));
         waiting = [...batch.filter(({ row }) => undecided.includes(row)), ...waiting.slice(batch.length)];
@@ -94,7 +94,7 @@ function useEnrolment(file: FileRequest, campaign: Campaign & { workspace: strin
   };
 
   const checkAgain = () => {
-    setState(initial);
+    setState(initialState);
     void check(begin());
   };
   return { ...state, optOuts: optOuts.length, checkAgain, enrol, stop };
@@ -108,7 +108,7 @@ interface Props {
   back: () => void;
 }
 
-export function Run({ file, campaign, missing, back }: Props) {
+export function EnrolmentRun({ file, campaign, missing, back }: Props) {
   const { phase, waiting, settled, total, error, optOuts, checkAgain, enrol, stop } = useEnrolment(file, campaign);
   const titles = useTitles(campaign.workspace);
   const journey = titles.journey(campaign.journey);
@@ -125,7 +125,7 @@ export function Run({ file, campaign, missing, back }: Props) {
             <>
               <progress aria-label={label} max={total || 1} value={total === 0 ? undefined : done} />
               <p>
-                {total > 0 && `${number(done)} of ${people(total)}. `}
+                {total > 0 && `${formatNumber(done)} of ${formatPeopleCount(total)}. `}
                 {phase === "checking" ? "Nothing is sent yet." : "Keep this page open until it finishes."}
               </p>
             </>
@@ -142,7 +142,7 @@ export function Run({ file, campaign, missing, back }: Props) {
   const enrolled = isReview ? waiting : settled.filter(isEnrolled);
   const results = enrolled.flatMap(({ result }) => result ?? []);
   const contacted = results.filter((result) => result.contacted).length;
-  const blocked = tally(results.map(({ reason }) => reason).filter((reason) => reason !== ""));
+  const blocked = countOccurrences(results.map(({ reason }) => reason).filter((reason) => reason !== ""));
   const already = settled.filter(hasStatus(EnrolmentStatus.ALREADY_ENROLLED));
   const rejected = settled
     .filter(hasStatus(EnrolmentStatus.REJECTED))
@@ -154,51 +154,55 @@ export function Run({ file, campaign, missing, back }: Props) {
           <p className={style.headline} role="status">
             {isReview && enrolled.length === 0
               ? "There is nobody new to enrol."
-              : `${people(enrolled.length)} ${isReview ? "will be enrolled" : "enrolled"} in ${journey}. `}
-            {enrolled.length > 0 && `${contacted === 0 ? "Nobody" : people(contacted)} will be contacted.`}
+              : `${formatPeopleCount(enrolled.length)} ${isReview ? "will be enrolled" : "enrolled"} in ${journey}. `}
+            {enrolled.length > 0 && `${contacted === 0 ? "Nobody" : formatPeopleCount(contacted)} will be contacted.`}
           </p>
           <ul className={style.details}>
             {contacted > 0 && <li>The journey’s conditions, frequency caps and quiet hours still apply.</li>}
             {blocked.map(([reason, count]) => (
               <li key={reason}>
-                {people(count)} enrolled but not contacted: {reason}.
+                {formatPeopleCount(count)} enrolled but not contacted: {reason}.
               </li>
             ))}
-            {tally(already.map(({ result }) => result?.reason ?? "")).map(([reason, count]) => (
+            {countOccurrences(already.map(({ result }) => result?.reason ?? "")).map(([reason, count]) => (
               <li key={reason}>
-                {people(count)} skipped: {reason}.
+                {formatPeopleCount(count)} skipped: {reason}.
               </li>
             ))}
             {optOuts > 0 && (
               <li>
-                {many(optOuts, "opt-out")} {phase === "finished" ? "recorded" : "will be recorded"}.
+                {pluralise(optOuts, "opt-out")} {phase === "finished" ? "recorded" : "will be recorded"}.
               </li>
             )}
-            {rejected.length > 0 && <li>{many(rejected.length, "row")} rejected, listed below.</li>}
+            {rejected.length > 0 && <li>{pluralise(rejected.length, "row")} rejected, listed below.</li>}
           </ul>
-          {tally(results.flatMap(({ otherJourneys }) => otherJourneys)).map(([other, count]) => (
+          {countOccurrences(results.flatMap(({ otherJourneys }) => otherJourneys)).map(([other, count]) => (
             <Notice key={other} tone="warn">
-              This may also start or advance {titles.journey(other)} for {people(count)}.
+              This may also start or advance {titles.journey(other)} for {formatPeopleCount(count)}.
             </Notice>
           ))}
           {isReview && enrolled.length > 0 && missing.length > 0 && (
             <Notice tone="warn">
-              The journey reads {list(missing.map((name) => `“${name}”`))}, which you have not provided. Messages and
-              waits that need a missing field will not work.
+              The journey reads {formatList(missing.map((name) => `“${name}”`))}, which you have not provided. Messages
+              and waits that need a missing field will not work.
             </Notice>
           )}
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
             <Notice tone="warn">
-              {people(waiting.length)} still to enrol. Continue now or upload the file again later; nobody is enrolled
-              twice.
+              {formatPeopleCount(waiting.length)} still to enrol. Continue now or upload the file again later; nobody is
+              enrolled twice.
             </Notice>
           )}
           <div className={style.buttons}>
             <Button onClick={back}>Back</Button>
             {phase !== "finished" && waiting.length + optOuts > 0 ? (
               <Button look="primary" onClick={() => void enrol()}>
-                {!isReview ? "Continue" : waiting.length > 0 ? `Enrol ${people(waiting.length)}` : "Record opt-outs"}
+                {!isReview
+                  ? "Continue"
+                  : waiting.length > 0
+                    ? `Enrol ${formatPeopleCount(waiting.length)}`
+                    : "Record opt-outs"}
               </Button>
             ) : (
               <Link to={{ page: "journey", name: campaign.journey }} className={buttonClass({ look: "primary" })}>
@@ -208,7 +212,7 @@ export function Run({ file, campaign, missing, back }: Props) {
           </div>
         </div>
       </Panel>
-      <Remarks title="Rejected rows" file="rejected-rows" rows={rejected} />
+      <RowProblems title="Rejected rows" file="rejected-rows" rows={rejected} />
     </>
   );
 }

@@ -2,22 +2,32 @@
 import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
 import { usePermissions, type WorkspaceRoute } from "../../routing";
-import { AsCommand, Button, Notice, Page, Panel, Quiet, TextField, ErrorBox, Waiting } from "../../components";
+import {
+  CliEquivalent,
+  Button,
+  Notice,
+  Page,
+  Panel,
+  MutedText,
+  TextField,
+  ErrorBox,
+  LoadingSkeleton,
+} from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
 import { newId } from "../../format/ids";
-import { bytes, many } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { formatBytes, pluralise } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { zoneName } from "../../format/times";
-import { call, useAnswer, useSettled } from "../../api";
+import { call, useApiQuery, useDebounced } from "../../api";
 import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
-import { MappingForm, type Shape } from "./mapping";
-import { definitionName, inOwnWords } from "./messages";
+import { MappingForm, type TableShape } from "./mapping";
+import { definitionName, rewordForConsole } from "./messages";
 import { FirstEvents, Rejections } from "./preview";
-import { Run } from "./run";
-import { timeout } from "./send";
+import { ImportRun } from "./run";
+import { TIMEOUT_MS } from "./send";
 
-const mostBytes = 15 * 1024 * 1024;
+const MAX_FILE_BYTES = 15 * 1024 * 1024;
 const extensions = ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
 
 interface Upload {
@@ -27,10 +37,13 @@ interface Upload {
   error?: string;
 }
 
-async function load(file: File): Promise<Upload> {
+async function readUpload(file: File): Promise<Upload> {
   const upload = { id: newId(), name: file.name };
-  if (file.size > mostBytes)
-    return { ...upload, error: `This file is ${bytes(file.size)}. Compress it, or import it from the command line.` };
+  if (file.size > MAX_FILE_BYTES)
+    return {
+      ...upload,
+      error: `This file is ${formatBytes(file.size)}. Compress it, or import it from the command line.`,
+    };
   try {
     return { ...upload, content: new Uint8Array(await file.arrayBuffer()) };
   } catch {
@@ -39,7 +52,7 @@ async function load(file: File): Promise<Upload> {
 }
 
 /** The command that does the same, for files that are too large or arrive regularly. */
-function command(file: string, mapping: EventLogMapping, definition: string, format: string): string {
+function cliCommand(file: string, mapping: EventLogMapping, definition: string, format: string): string {
   const hasOwnFields = format === "cloudevents";
   const isEvents = mapping.stageColumns.length === 0 && !hasOwnFields;
   const flags = [
@@ -59,9 +72,9 @@ function command(file: string, mapping: EventLogMapping, definition: string, for
     ...mapping.textColumns.map((name) => ["text-column", name] as const),
     ["paths", definition],
   ] as const;
-  const given = flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${quoted(value)}`);
+  const given = flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${shellQuote(value)}`);
   if (format === "table") given.push("--detect-numbers");
-  return `sojourn signal import ${quoted(file)} --history ${given.join(" ")}`;
+  return `sojourn signal import ${shellQuote(file)} --history ${given.join(" ")}`;
 }
 
 interface Choices {
@@ -69,7 +82,7 @@ interface Choices {
   /** Whether the server is to choose the columns. */
   propose: boolean;
   /** Set once the user has chosen one. */
-  shape?: Shape;
+  shape?: TableShape;
 }
 
 function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upload; setBusy: (is: boolean) => void }) {
@@ -81,24 +94,28 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
   const [definition, setDefinition] = useState(() => definitionName(upload.name));
   const [isRunning, setRunning] = useState(false);
   const file = { workspace, file: upload.content, fileName: upload.name, definition };
-  const forServer = (mapping: EventLogMapping, shape?: Shape): EventLogMapping => ({
+  const forServer = (mapping: EventLogMapping, shape?: TableShape): EventLogMapping => ({
     ...mapping,
     stageColumns: shape === "events" ? [] : mapping.stageColumns,
     missing: mapping.missing.map((value) => value.trim()).filter((value) => value !== ""),
   });
 
   const wanted = JSON.stringify([choices, definition]);
-  const isSettled = useSettled(wanted, 300) === wanted;
+  const isSettled = useDebounced(wanted, 300) === wanted;
   const request = { ...file, mapping: forServer(choices.mapping, choices.shape), propose: choices.propose };
-  const read = useAnswer(
+  const read = useApiQuery(
     ["event-log", upload.id, wanted],
-    async (signal) => ({ wanted, preview: await call(EventLogs.method.preview, request, signal, timeout) }),
+    async (signal) => ({ wanted, preview: await call(EventLogs.method.preview, request, signal, TIMEOUT_MS) }),
     { every: false, keep: 2, when: isSettled && !isRunning },
   );
   const preview = read.data?.preview;
   const isCurrent = read.data?.wanted === wanted;
   if (!preview)
-    return read.error ? <ErrorBox error={read.error} again={read.again} /> : <Waiting what="Reading the file" />;
+    return read.error ? (
+      <ErrorBox error={read.error} again={read.again} />
+    ) : (
+      <LoadingSkeleton what="Reading the file" />
+    );
 
   const { sheet, encoding } = isCurrent ? (preview.mapping ?? choices.mapping) : choices.mapping;
   const mapping = choices.propose ? { ...(preview.mapping ?? choices.mapping), sheet, encoding } : choices.mapping;
@@ -109,7 +126,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
       propose,
       shape: propose ? undefined : shape,
     });
-  const setShape = (next: Shape) => {
+  const setShape = (next: TableShape) => {
     const all = preview.columns.map(({ stage }) => stage).filter((stage) => stage !== "");
     const stageColumns = mapping.stageColumns.length > 0 ? mapping.stageColumns : all;
     setChoices({ mapping: { ...mapping, stageColumns }, propose: false, shape: next });
@@ -119,7 +136,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
     setBusy(is);
   };
   const chosen = forServer(mapping, shape);
-  if (isRunning) return <Run request={{ ...file, mapping: chosen }} back={() => run(false)} />;
+  if (isRunning) return <ImportRun request={{ ...file, mapping: chosen }} back={() => run(false)} />;
 
   const lacksStages = shape === "stages" && mapping.stageColumns.length === 0;
   const problem = lacksStages ? "choose at least one stage" : preview.problem;
@@ -135,7 +152,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
         <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
       </Panel>
       {preview.consentColumns.length > 0 && (
-        <Panel title="Consent" beside={<Quiet>Opt-outs in the file are recorded</Quiet>}>
+        <Panel title="Consent" beside={<MutedText>Opt-outs in the file are recorded</MutedText>}>
           <ConsentColumns
             columns={preview.consentColumns}
             answers={mapping.consent}
@@ -150,7 +167,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
             .filter((note) => !preview.routineNotes.includes(note))
             .map((note) => (
               <Notice key={note} tone="warn">
-                {inOwnWords(note)}
+                {rewordForConsole(note)}
               </Notice>
             ))}
           {preview.events > 0n && <FirstEvents preview={preview} />}
@@ -166,28 +183,28 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
                       ? "This definition exists, and the events will be added to it."
                       : "Path Finder lists the log under this name."
                   }
-                  error={preview.definitionProblem === "" ? undefined : inOwnWords(preview.definitionProblem)}
+                  error={preview.definitionProblem === "" ? undefined : rewordForConsole(preview.definitionProblem)}
                   value={definition}
                   onChange={({ target }) => setDefinition(target.value)}
                 />
               </div>
               <div className={style.buttons}>
                 <Button look="primary" needs={lacking} disabled={!isReady} onClick={() => run(true)}>
-                  Import {many(Number(preview.events), "event")}
+                  Import {pluralise(Number(preview.events), "event")}
                 </Button>
-                <Quiet>
+                <MutedText>
                   Events are imported as history: journeys that use them catch up, and send nothing for the past.
-                </Quiet>
+                </MutedText>
               </div>
             </div>
           </Panel>
-          <AsCommand>{command(upload.name, chosen, definition, preview.format)}</AsCommand>
+          <CliEquivalent>{cliCommand(upload.name, chosen, definition, preview.format)}</CliEquivalent>
         </>
       ) : (
         !hasQuestions(preview.consentColumns) && (
           <Notice tone="bad">
             {preview.format === "" && "This file cannot be read. "}
-            {inOwnWords(problem)}
+            {rewordForConsole(problem)}
           </Notice>
         )
       )}
@@ -211,7 +228,7 @@ export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute
             error={upload?.error}
             onChange={({ target }) => {
               const [chosen] = target.files ?? [];
-              if (chosen) void load(chosen).then(setUpload);
+              if (chosen) void readUpload(chosen).then(setUpload);
               else setUpload(undefined);
             }}
           />

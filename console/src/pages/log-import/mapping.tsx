@@ -1,10 +1,10 @@
 // The form that says which columns of a file hold the customer, the activity and the time.
-import { Check, Choice, SelectField, TextField } from "../../components";
+import { Checkbox, ChoiceGroup, SelectField, TextField } from "../../components";
 import { TimeZoneField } from "../../components/time-zone-field";
 import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 
-export type Shape = "events" | "stages";
+export type TableShape = "events" | "stages";
 
 const shapes = [
   ["events", "One row per event"],
@@ -14,8 +14,8 @@ const shapes = [
 interface Props {
   preview: EventLogPreview;
   mapping: EventLogMapping;
-  shape: Shape;
-  setShape: (shape: Shape) => void;
+  shape: TableShape;
+  setShape: (shape: TableShape) => void;
   /** `propose`: the change affects which columns there are, so the server should choose them again. */
   change: (changed: Partial<EventLogMapping>, propose?: boolean) => void;
 }
@@ -55,7 +55,7 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
     <div className={style.stack}>
       {stages.length > 1 && (
         <div>
-          <Choice label="Layout of the file" value={shape} options={shapes} choose={setShape} />
+          <ChoiceGroup label="Layout of the file" value={shape} options={shapes} choose={setShape} />
         </div>
       )}
       <div className={style.fields}>
@@ -101,7 +101,7 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
         <fieldset className={style.stages}>
           <legend>Stages</legend>
           {stages.map(({ name, stage, samples }) => (
-            <Check
+            <Checkbox
               key={name}
               label={name}
               hint={samples[0]}
@@ -115,7 +115,7 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
         <fieldset className={style.stages}>
           <legend>Read as numbers</legend>
           {numbers.map(({ name, samples }) => (
-            <Check
+            <Checkbox
               key={name}
               label={name}
               hint={samples.join(" · ")}

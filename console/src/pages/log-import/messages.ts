@@ -1,5 +1,5 @@
 // The file reader's messages name command-line flags. On this page, they should name its fields.
-import { sentence } from "../../format/states";
+import { toSentence } from "../../format/states";
 
 const advice: [RegExp, string][] = [
   [/use --date-order day or --date-order month/, "choose the date order"],
@@ -17,8 +17,8 @@ const advice: [RegExp, string][] = [
   [/--time-zone/, "the time zone"],
 ];
 
-export const inOwnWords = (message: string) =>
-  sentence(advice.reduce((text, [flag, field]) => text.replace(flag, field), message));
+export const rewordForConsole = (message: string) =>
+  toSentence(advice.reduce((text, [flag, field]) => text.replace(flag, field), message));
 
 /** A name for the path definition, from the name of the file. */
 export function definitionName(file: string): string {

@@ -1,8 +1,8 @@
 // The first events of a file, and the rows that cannot be imported.
-import { type Column, Panel, Quiet, Table } from "../../components";
-import { many, number } from "../../format/numbers";
+import { type Column, Panel, MutedText, Table } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
 import type { EventLogPreview, EventLogRejection } from "../../api/signals/event-logs";
-import { inOwnWords } from "./messages";
+import { rewordForConsole } from "./messages";
 
 interface Event {
   index: number;
@@ -29,20 +29,20 @@ export function FirstEvents({ preview }: { preview: EventLogPreview }) {
     time: times.format(Number(time) / 1000),
   }));
   const counts = [
-    many(Number(preview.events), "event"),
-    many(Number(preview.customers), "customer"),
-    many(preview.types.length, "activity", "activities"),
+    pluralise(Number(preview.events), "event"),
+    pluralise(Number(preview.customers), "customer"),
+    pluralise(preview.types.length, "activity", "activities"),
   ];
   return (
-    <Panel title="First events" beside={<Quiet>{counts.join(" · ")}</Quiet>} flush>
+    <Panel title="First events" beside={<MutedText>{counts.join(" · ")}</MutedText>} flush>
       <Table caption="First events" columns={eventColumns} rows={events} keyOf={({ index }) => String(index)} />
     </Panel>
   );
 }
 
 const rejectionColumns: Column<EventLogRejection & { index: number }>[] = [
-  { key: "line", title: "Line", number: true, render: ({ line }) => number(line) },
-  { key: "reason", title: "Reason", main: true, render: ({ reason }) => inOwnWords(reason) },
+  { key: "line", title: "Line", number: true, render: ({ line }) => formatNumber(line) },
+  { key: "reason", title: "Reason", main: true, render: ({ reason }) => rewordForConsole(reason) },
 ];
 
 export function Rejections({ preview, most = Infinity }: { preview: EventLogPreview; most?: number }) {
@@ -51,8 +51,8 @@ export function Rejections({ preview, most = Infinity }: { preview: EventLogPrev
   const total = Number(preview.rejected);
   return (
     <Panel
-      title={`${many(total, "row")} left out`}
-      beside={total > rows.length && <Quiet>Showing the first {rows.length}</Quiet>}
+      title={`${pluralise(total, "row")} left out`}
+      beside={total > rows.length && <MutedText>Showing the first {rows.length}</MutedText>}
       flush
     >
       <Table caption="Rows left out" columns={rejectionColumns} rows={rows} keyOf={({ index }) => String(index)} />

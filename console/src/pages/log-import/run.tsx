@@ -3,14 +3,14 @@ import { useEffect, useEffectEvent, useRef, useState } from "react";
 import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
 import type { ApiError } from "../../format/api-error";
-import { many, number } from "../../format/numbers";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { refreshAll, toApiError } from "../../api";
 import type { EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { Rejections } from "./preview";
-import { convert, type LogRequest, prepare, send, type Totals } from "./send";
+import { convertToBatches, type LogRequest, prepareDefinition, sendBatch, type Totals } from "./send";
 
-interface State {
+interface ImportState {
   phase: "running" | "stopped" | "finished";
   totals: Totals;
   preview?: EventLogPreview;
@@ -19,10 +19,10 @@ interface State {
   error?: ApiError;
 }
 
-const initial: State = { phase: "running", totals: { imported: 0, duplicates: 0, refused: 0 } };
+const initialState: ImportState = { phase: "running", totals: { imported: 0, duplicates: 0, refused: 0 } };
 
 function useImport(request: LogRequest) {
-  const [state, setState] = useState(initial);
+  const [state, setState] = useState(initialState);
   const running = useRef<AbortController>(undefined);
 
   const run = async () => {
@@ -31,17 +31,17 @@ function useImport(request: LogRequest) {
     running.current = controller;
     const { signal } = controller;
     let { totals, preview, batches } = state;
-    const update = (phase: State["phase"], error?: ApiError) => {
+    const update = (phase: ImportState["phase"], error?: ApiError) => {
       if (running.current === controller) setState({ phase, totals, preview, batches, error });
     };
     update("running");
     let error: ApiError | undefined;
     try {
-      if (!preview || !batches) ({ preview, batches } = await convert(request, signal));
-      await prepare(request.workspace, preview);
+      if (!preview || !batches) ({ preview, batches } = await convertToBatches(request, signal));
+      await prepareDefinition(request.workspace, preview);
       for (let [batch] = batches; batch && !signal.aborted; [batch] = batches) {
         update("running");
-        totals = await send(request.workspace, batch, totals);
+        totals = await sendBatch(request.workspace, batch, totals);
         batches = batches.slice(1);
       }
     } catch (thrown) {
@@ -65,7 +65,7 @@ function useImport(request: LogRequest) {
   return { ...state, run, stop: () => running.current?.abort() };
 }
 
-export function Run({ request, back }: { request: LogRequest; back: () => void }) {
+export function ImportRun({ request, back }: { request: LogRequest; back: () => void }) {
   const { phase, totals, preview, error, run, stop } = useImport(request);
   const total = Number(preview?.events ?? 0);
   const done = totals.imported + totals.duplicates + totals.refused;
@@ -76,8 +76,8 @@ export function Run({ request, back }: { request: LogRequest; back: () => void }
         <div className={style.stack}>
           <progress aria-label="Importing" max={total || 1} value={preview && done} />
           <p>
-            {preview ? `${number(done)} of ${many(total, "event")}.` : "Reading the file."} Keep this page open until
-            the import finishes.
+            {preview ? `${formatNumber(done)} of ${pluralise(total, "event")}.` : "Reading the file."} Keep this page
+            open until the import finishes.
           </p>
           <div className={style.buttons}>
             <Button onClick={stop}>Stop</Button>
@@ -92,12 +92,12 @@ export function Run({ request, back }: { request: LogRequest; back: () => void }
       <Panel title={phase === "finished" ? "Import finished" : "Import stopped"}>
         <div className={style.stack}>
           <p className={style.headline} role="status">
-            {many(totals.imported, "event")} imported.
-            {totals.duplicates > 0 && ` ${number(totals.duplicates)} skipped as already imported.`}
+            {pluralise(totals.imported, "event")} imported.
+            {totals.duplicates > 0 && ` ${formatNumber(totals.duplicates)} skipped as already imported.`}
           </p>
           {totals.refused > 0 && (
             <Notice tone="warn">
-              The server refused {many(totals.refused, "event")}. The first reason was: {totals.reason}
+              The server refused {pluralise(totals.refused, "event")}. The first reason was: {totals.reason}
             </Notice>
           )}
           {totals.consentWarning && <Notice tone="warn">The file’s {totals.consentWarning}.</Notice>}
@@ -107,8 +107,8 @@ export function Run({ request, back }: { request: LogRequest; back: () => void }
           {error && <ErrorBox error={error} />}
           {phase === "stopped" && preview && (
             <Notice tone="warn">
-              {done < total ? many(total - done, "event") : "Opt-outs"} still to import. Continue now, or upload the
-              file again within a week; nothing is imported twice.
+              {done < total ? pluralise(total - done, "event") : "Opt-outs"} still to import. Continue now, or upload
+              the file again within a week; nothing is imported twice.
             </Notice>
           )}
           <div className={style.buttons}>

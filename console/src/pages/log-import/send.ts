@@ -26,11 +26,11 @@ export interface Totals {
   consentWarning?: string;
 }
 
-export const timeout = 60_000;
-const attempts = 5;
+export const TIMEOUT_MS = 60_000;
+const MAX_ATTEMPTS = 5;
 
 /** Returns the batches encoded, which takes a fraction of the memory. */
-export async function convert(request: LogRequest, signal: AbortSignal) {
+export async function convertToBatches(request: LogRequest, signal: AbortSignal) {
   let preview: EventLogPreview | undefined;
   let count = 0;
   const batches: Uint8Array[] = [];
@@ -48,15 +48,15 @@ export async function convert(request: LogRequest, signal: AbortSignal) {
 }
 
 /** Signals are recorded only for the types of an active definition, so this must come first. */
-export async function prepare(workspace: string, { titles, definitionText }: EventLogPreview) {
+export async function prepareDefinition(workspace: string, { titles, definitionText }: EventLogPreview) {
   const actor = myName();
   if (titles.length > 0)
-    await call(Signals.method.putTitles, { workspace, titles, onlyNew: true, actor }, undefined, timeout);
-  await call(Paths.method.publishDefinition, { workspace, text: definitionText, actor }, undefined, timeout);
+    await call(Signals.method.putTitles, { workspace, titles, onlyNew: true, actor }, undefined, TIMEOUT_MS);
+  await call(Paths.method.publishDefinition, { workspace, text: definitionText, actor }, undefined, TIMEOUT_MS);
 }
 
 /** Sends one batch and adds its results to `totals`. Signals have IDs, so repeating them is safe. */
-export async function send(workspace: string, batch: Uint8Array, totals: Totals): Promise<Totals> {
+export async function sendBatch(workspace: string, batch: Uint8Array, totals: Totals): Promise<Totals> {
   const { signals, optOuts, suppressions } = fromBinary(ConvertEventLogResponseSchema, batch);
   const listed = suppressions.length > 0 ? await suppress(workspace, suppressions) : undefined;
   const { reason } = await sendSignals(workspace, optOuts, { imported: 0, duplicates: 0, refused: 0 });
@@ -72,7 +72,7 @@ async function suppress(workspace: string, suppressions: Suppression[]) {
   const request = { workspace, suppressions, actor: myName() || "import" };
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await call(Suppressions.method.addOptOuts, request, undefined, timeout);
+      return await call(Suppressions.method.addOptOuts, request, undefined, TIMEOUT_MS);
     } catch (error) {
       await waitToRetry(error, attempt);
     }
@@ -84,7 +84,7 @@ async function sendSignals(workspace: string, signals: Signal[], totals: Totals)
   let waiting = signals;
   for (let attempt = 1; waiting.length > 0; attempt += 1) {
     try {
-      const { results } = await call(Signals.method.sendBatch, { workspace, signals: waiting }, undefined, timeout);
+      const { results } = await call(Signals.method.sendBatch, { workspace, signals: waiting }, undefined, TIMEOUT_MS);
       const undecided: Signal[] = [];
       let error = new ConnectError("the outcome is unknown", Code.Unavailable);
       for (const [index, signal] of waiting.entries()) {
@@ -111,7 +111,7 @@ async function sendSignals(workspace: string, signals: Signal[], totals: Totals)
 
 /** Throws the error if it is final. */
 async function waitToRetry(error: unknown, attempt: number) {
-  if (attempt === attempts || !toApiError(error).passing) throw error;
+  if (attempt === MAX_ATTEMPTS || !toApiError(error).passing) throw error;
   await new Promise((resume) => {
     setTimeout(resume, 500 * attempt);
   });

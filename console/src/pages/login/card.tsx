@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect } from "react";
 import { Notice } from "../../components";
 import type { ApiError } from "../../format/api-error";
-import { span } from "../../format/times";
+import { formatDuration } from "../../format/times";
 import style from "./login.module.css";
 
 /** The frame of the pages that are shown without the console's navigation. */
@@ -27,9 +27,9 @@ export function Card({ title, wide, children }: { title: string; wide?: boolean;
 }
 
 /** Shows why a login failed. The server's messages already say what to do. */
-export function Refusal({ error }: { error: ApiError | undefined }) {
+export function LoginError({ error }: { error: ApiError | undefined }) {
   if (!error) return null;
   const text = error.detail ?? error.fields[0]?.description ?? `${error.title}. Try again in a moment`;
-  const wait = error.cause === "login_throttled" && span(Math.ceil((error.retryAfter ?? 0) / 1000));
+  const wait = error.cause === "login_throttled" && formatDuration(Math.ceil((error.retryAfter ?? 0) / 1000));
   return <Notice tone="bad">{wait ? `${text}. Try again in ${wait}.` : `${text}.`}</Notice>;
 }

@@ -1,14 +1,14 @@
 // Asks for a password reset link.
 import { useState } from "react";
-import { change } from "../../api";
+import { callWrite } from "../../api";
 import { Logins } from "../../api/generated/sojourn/v1/logins_pb";
 import { Button, buttonClass, Notice, TextField, useWrite } from "../../components";
-import { bind } from "../../components/submit";
-import { Card, Refusal } from "./card";
+import { bindInput } from "../../components/submit";
+import { Card, LoginError } from "./card";
 
 export function ForgotPassword() {
   const [email, setEmail] = useState("");
-  const { submit, busy, done, error } = useWrite(() => change(Logins.method.requestReset, { email }));
+  const { submit, busy, done, error } = useWrite(() => callWrite(Logins.method.requestReset, { email }));
   return (
     <Card title="Reset your password">
       {done ? (
@@ -17,8 +17,8 @@ export function ForgotPassword() {
         </Notice>
       ) : (
         <form onSubmit={submit}>
-          <TextField label="Email" inputMode="email" autoComplete="username" required {...bind(email, setEmail)} />
-          <Refusal error={error} />
+          <TextField label="Email" inputMode="email" autoComplete="username" required {...bindInput(email, setEmail)} />
+          <LoginError error={error} />
           <Button type="submit" look="primary" disabled={busy}>
             Send link
           </Button>

@@ -1,6 +1,6 @@
 // Accepts an invitation or a password reset. The code follows `#`, so that it reaches no server's access log.
 import { useState } from "react";
-import { change, useRead } from "../../api";
+import { callWrite, useRead } from "../../api";
 import {
   browserSession,
   type GetInvitationResponse,
@@ -8,11 +8,11 @@ import {
   profileTitle,
   workspaceTitle,
 } from "../../api/access/people";
-import { Button, buttonClass, TextField, useWrite, Waiting } from "../../components";
-import { bind } from "../../components/submit";
+import { Button, buttonClass, TextField, useWrite, LoadingSkeleton } from "../../components";
+import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
-import { list } from "../../format/numbers";
-import { Card, Refusal } from "./card";
+import { formatList } from "../../format/numbers";
+import { Card, LoginError } from "./card";
 import { ProviderButtons } from "./provider";
 import { usePasswordLogin } from "./second-factor";
 
@@ -28,7 +28,11 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
   const { submit, busy, error, step } = usePasswordLogin({
     email,
     send: (factor) =>
-      change(People.method.acceptInvitation, { code, email, name, password, ...factor, ...browserSession() }, 20_000),
+      callWrite(
+        People.method.acceptInvitation,
+        { code, email, name, password, ...factor, ...browserSession() },
+        20_000,
+      ),
     returnTo: home,
   });
   const { errors, rest } = fieldErrors(error, { email: "email", name: "name", password: "password" });
@@ -37,14 +41,16 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
   if (providerOnly && !first) {
     return (
       <Card title={reset ? "Connect your account" : "Accept your invitation"}>
-        <p>{reset ? `Choose how ${email} will log in.` : `You are invited to ${list(roles)}.`}</p>
+        <p>{reset ? `Choose how ${email} will log in.` : `You are invited to ${formatList(roles)}.`}</p>
         <ProviderButtons returnTo={home} invitation={code} />
       </Card>
     );
   }
   return (
     <Card title={first ? "Create the first administrator" : reset ? "Choose a new password" : "Accept your invitation"}>
-      {!reset && <p>{first ? "This account will manage the whole cluster." : `You are invited to ${list(roles)}.`}</p>}
+      {!reset && (
+        <p>{first ? "This account will manage the whole cluster." : `You are invited to ${formatList(roles)}.`}</p>
+      )}
       <form onSubmit={submit}>
         <TextField
           label="Email"
@@ -53,9 +59,9 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
           required
           readOnly={!first}
           error={errors.email}
-          {...bind(email, setEmail)}
+          {...bindInput(email, setEmail)}
         />
-        {!reset && <TextField label="Name" autoComplete="name" error={errors.name} {...bind(name, setName)} />}
+        {!reset && <TextField label="Name" autoComplete="name" error={errors.name} {...bindInput(name, setName)} />}
         <TextField
           label="Password"
           type="password"
@@ -63,7 +69,7 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
           hint="At least 12 characters. Several unrelated words work well."
           required
           error={errors.password}
-          {...bind(password, setPassword)}
+          {...bindInput(password, setPassword)}
         />
         <TextField
           label="Confirm password"
@@ -71,9 +77,9 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
           autoComplete="new-password"
           required
           error={password.startsWith(repeated) ? undefined : "The passwords don’t match."}
-          {...bind(repeated, setRepeated)}
+          {...bindInput(repeated, setRepeated)}
         />
-        <Refusal error={rest} />
+        <LoginError error={rest} />
         <Button type="submit" look="primary" disabled={busy || password !== repeated}>
           {busy ? "Working…" : reset ? "Set password" : "Create account"}
         </Button>
@@ -89,7 +95,7 @@ function AskForCode({ enter }: { enter: (code: string) => void }) {
   return (
     <Card title="Accept your invitation">
       <form onSubmit={submit}>
-        <TextField label="Invitation code" placeholder="sji_…" code required {...bind(typed, setTyped)} />
+        <TextField label="Invitation code" placeholder="sji_…" code required {...bindInput(typed, setTyped)} />
         <Button type="submit" look="primary">
           Continue
         </Button>
@@ -108,7 +114,7 @@ function Lookup({ code }: { code: string }) {
   if (data) return <Form code={code} invitation={data} />;
   return (
     <Card title={error ? "This link doesn’t work" : "Accept your invitation"}>
-      {error ? <Refusal error={error} /> : <Waiting />}
+      {error ? <LoginError error={error} /> : <LoadingSkeleton />}
       {error && (
         <a className={buttonClass()} href="/login">
           Go to login

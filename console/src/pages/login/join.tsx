@@ -1,13 +1,13 @@
 // Lets someone who has an account accept or decline invitations to other workspaces.
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Members, type WorkspaceInvitation } from "../../api/generated/sojourn/v1/members_pb";
 import { profileTitle } from "../../api/access/people";
-import { Button, buttonClass, useWrite, Waiting } from "../../components";
-import { Card, Refusal } from "./card";
+import { Button, buttonClass, useWrite, LoadingSkeleton } from "../../components";
+import { Card, LoginError } from "./card";
 
-function Answer({ invitation: { name, profile, invitedBy } }: { invitation: WorkspaceInvitation }) {
+function InvitationResponse({ invitation: { name, profile, invitedBy } }: { invitation: WorkspaceInvitation }) {
   const { run, busy, error } = useWrite(async (accept: boolean) => {
-    await change(Members.method.answerInvitation, { name, accept });
+    await callWrite(Members.method.answerInvitation, { name, accept });
     if (accept) location.replace(`/w/${encodeURIComponent(name)}/`);
     else await refreshAll();
   });
@@ -17,7 +17,7 @@ function Answer({ invitation: { name, profile, invitedBy } }: { invitation: Work
         {invitedBy} has invited you to <b>{name}</b> ({profileTitle(profile)}). If you join, its administrators can see
         your name, phone number and last login.
       </p>
-      <Refusal error={error} />
+      <LoginError error={error} />
       <Button look="primary" disabled={busy} onClick={() => run(true)}>
         Join {name}
       </Button>
@@ -32,11 +32,11 @@ export function Join({ email }: { email: string }) {
   const { data, error } = useRead(Members.method.listInvitations, {}, { every: false });
   return (
     <Card title="Your invitations">
-      <Refusal error={error} />
-      {!data && !error && <Waiting />}
+      <LoginError error={error} />
+      {!data && !error && <LoadingSkeleton />}
       {data?.invitations.length === 0 && <p>{email} has no open invitations.</p>}
       {data?.invitations.map((invitation) => (
-        <Answer key={invitation.name} invitation={invitation} />
+        <InvitationResponse key={invitation.name} invitation={invitation} />
       ))}
       <a className={buttonClass({ look: "quiet" })} href="/">
         Go to the console

@@ -1,10 +1,10 @@
 import { useState } from "react";
-import { change, useRead } from "../../api";
+import { callWrite, useRead } from "../../api";
 import { browserSession, People } from "../../api/access/people";
 import { refreshSession } from "../../api/access/session";
-import { Button, Notice, Quiet, TextField } from "../../components";
-import { bind } from "../../components/submit";
-import { Card, Refusal } from "./card";
+import { Button, Notice, MutedText, TextField } from "../../components";
+import { bindInput } from "../../components/submit";
+import { Card, LoginError } from "./card";
 import { ProviderButtons } from "./provider";
 import { usePasswordLogin } from "./second-factor";
 
@@ -16,7 +16,7 @@ export function Login({ expired }: { expired: boolean }) {
   const returnTo = atLogin ? "/" : location.pathname + location.hash;
   const { submit, busy, error, step } = usePasswordLogin({
     email,
-    send: (factor) => change(People.method.login, { email, password, ...factor, ...browserSession() }),
+    send: (factor) => callWrite(People.method.login, { email, password, ...factor, ...browserSession() }),
     returnTo,
     resume: atLogin ? undefined : refreshSession,
   });
@@ -26,15 +26,15 @@ export function Login({ expired }: { expired: boolean }) {
       {expired && !error && <Notice tone="warn">Your session has ended. Log in to return to your page.</Notice>}
       {!options?.providerOnly && (
         <form onSubmit={submit}>
-          <TextField label="Email" inputMode="email" autoComplete="username" required {...bind(email, setEmail)} />
+          <TextField label="Email" inputMode="email" autoComplete="username" required {...bindInput(email, setEmail)} />
           <TextField
             label="Password"
             type="password"
             autoComplete="current-password"
             required
-            {...bind(password, setPassword)}
+            {...bindInput(password, setPassword)}
           />
-          <Refusal error={error} />
+          <LoginError error={error} />
           <Button type="submit" look="primary" disabled={busy}>
             {busy ? "Logging in…" : "Log in"}
           </Button>
@@ -43,7 +43,7 @@ export function Login({ expired }: { expired: boolean }) {
       <ProviderButtons returnTo={returnTo} />
       {options?.emailReset && <a href="/login/forgot">Forgot your password?</a>}
       {options && !options.emailReset && !options.providerOnly && (
-        <Quiet>Forgot your password? Ask an administrator to reset it.</Quiet>
+        <MutedText>Forgot your password? Ask an administrator to reset it.</MutedText>
       )}
     </Card>
   );

@@ -1,13 +1,13 @@
 // The steps that may follow a password: a one-time code, or setting up an app and saving the recovery codes.
 import { type ReactNode, useState } from "react";
-import { change } from "../../api";
+import { callWrite } from "../../api";
 import { type AuthenticatorKey, Logins } from "../../api/generated/sojourn/v1/logins_pb";
 import type { LoginResponse } from "../../api/access/people";
 import { Button, useWrite } from "../../components";
 import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
-import { bind } from "../../components/submit";
-import { Failed } from "../../format/api-error";
-import { Card, Refusal } from "./card";
+import { bindInput } from "../../components/submit";
+import { OperationError } from "../../format/api-error";
+import { Card, LoginError } from "./card";
 
 interface Options {
   email: string;
@@ -29,11 +29,11 @@ export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
     try {
       response = await send({ oneTimeCode: code, authenticatorKey: asked?.generated?.key ?? "" });
     } catch (thrown) {
-      const cause = thrown instanceof Failed ? thrown.apiError.cause : "";
+      const cause = thrown instanceof OperationError ? thrown.apiError.cause : "";
       setCode("");
       if (cause === "code_required") return setAsked({ returnTo });
       if (cause !== "code_setup_required") throw thrown;
-      return setAsked({ generated: await change(Logins.method.generateKey, { email }), returnTo });
+      return setAsked({ generated: await callWrite(Logins.method.generateKey, { email }), returnTo });
     }
     if (response.recoveryCodes.length > 0) {
       // Switch to /login. At any other URL, the console would replace the recovery codes as soon as it noticed the
@@ -76,9 +76,9 @@ export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
           <CodeField
             ref={focus}
             hint={asked.generated ? undefined : "Use the code from your authenticator app, or a recovery code."}
-            {...bind(code, setCode)}
+            {...bindInput(code, setCode)}
           />
-          <Refusal error={error} />
+          <LoginError error={error} />
           <Button type="submit" look="primary" disabled={busy || leaving}>
             Verify
           </Button>

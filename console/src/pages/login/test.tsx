@@ -1,5 +1,5 @@
 // The page that a provider redirects back to after a test login.
-import { change, useAnswer } from "../../api";
+import { callWrite, useApiQuery } from "../../api";
 import {
   type LoginTest,
   LoginTests,
@@ -8,19 +8,19 @@ import {
   type TestedRule,
 } from "../../api/access/login-tests";
 import { profileTitle, workspaceTitle } from "../../api/access/people";
-import { buttonClass, type Column, Command, Notice, Quiet, Table, Waiting } from "../../components";
-import { type ApiError, Failed } from "../../format/api-error";
-import { Card, Refusal } from "./card";
+import { buttonClass, type Column, CopyableCommand, Notice, MutedText, Table, LoadingSkeleton } from "../../components";
+import { type ApiError, OperationError } from "../../format/api-error";
+import { Card, LoginError } from "./card";
 
 const redirectedUrl = location.href;
-const pending = takePendingTest(redirectedUrl);
+const pendingTest = takePendingTest(redirectedUrl);
 
-const access = ({ profile, workspace }: { profile: string; workspace: string }) =>
+const describeGrant = ({ profile, workspace }: { profile: string; workspace: string }) =>
   `${profileTitle(profile)} in ${workspaceTitle(workspace)}`;
 
 const ruleColumns: Column<TestedRule & { key: string }>[] = [
   { key: "rule", title: "Rule", main: true, render: ({ rule }) => rule && `${rule.claim} = ${rule.value}` },
-  { key: "access", title: "Grants", render: ({ rule }) => rule && access(rule) },
+  { key: "access", title: "Grants", render: ({ rule }) => rule && describeGrant(rule) },
   {
     key: "matches",
     title: "Matches",
@@ -43,7 +43,7 @@ function Report({ test }: { test: LoginTest }) {
         <Notice tone="bad">A real login would fail with: “{test.refusal}”.</Notice>
       ) : (
         <Notice tone="good">
-          A real login would {outcome}, with {test.grants.map(access).join(", ")}.
+          A real login would {outcome}, with {test.grants.map(describeGrant).join(", ")}.
         </Notice>
       )}
       {test.warnings.map((warning) => (
@@ -51,7 +51,7 @@ function Report({ test }: { test: LoginTest }) {
           {warning.charAt(0).toUpperCase() + warning.slice(1)}.
         </Notice>
       ))}
-      <Quiet>This test created no session or account, and changed nobody’s access.</Quiet>
+      <MutedText>This test created no session or account, and changed nobody’s access.</MutedText>
       {rules.length > 0 && <Table caption="Rules" columns={ruleColumns} rows={rules} keyOf={({ key }) => key} />}
       <Table caption="Claims" columns={claimColumns} rows={test.claims} keyOf={({ name }) => name} />
     </>
@@ -63,25 +63,27 @@ interface Outcome {
   error?: ApiError;
 }
 
-async function finish(provider: string, secret: string): Promise<Outcome> {
+async function finishTest(provider: string, secret: string): Promise<Outcome> {
   history.replaceState(null, "", location.pathname);
   try {
-    return { test: await change(LoginTests.method.finish, { provider, secret, redirectedUrl }, 30_000) };
+    return { test: await callWrite(LoginTests.method.finish, { provider, secret, redirectedUrl }, 30_000) };
   } catch (thrown) {
-    if (thrown instanceof Failed) return { error: thrown.apiError };
+    if (thrown instanceof OperationError) return { error: thrown.apiError };
     throw thrown;
   }
 }
 
 /** A code can be redeemed only once, however often the page renders. */
-let finishing: Promise<Outcome> | undefined;
+let testInProgress: Promise<Outcome> | undefined;
 
 function Result({ provider, secret, returnTo }: { provider: string; secret: string; returnTo: string }) {
-  const outcome = useAnswer(["login-test"], () => (finishing ??= finish(provider, secret)), { every: false }).data;
+  const outcome = useApiQuery(["login-test"], () => (testInProgress ??= finishTest(provider, secret)), {
+    every: false,
+  }).data;
   return (
     <Card title={`Test login with ${provider}`} wide>
-      {!outcome && <Waiting lines={4} />}
-      <Refusal error={outcome?.error} />
+      {!outcome && <LoadingSkeleton lines={4} />}
+      <LoginError error={outcome?.error} />
       {outcome?.test && <Report test={outcome.test} />}
       <a className={buttonClass()} href={returnTo}>
         Back to login providers
@@ -91,13 +93,13 @@ function Result({ provider, secret, returnTo }: { provider: string; secret: stri
 }
 
 export default function TestCallback({ provider }: { provider: string }) {
-  if (pending) return <Result provider={provider} {...pending} />;
+  if (pendingTest) return <Result provider={provider} {...pendingTest} />;
   return (
     <Card title="Finish the test login">
       <p>
         Paste this URL into the terminal where you ran <code>sojourn provider test</code>.
       </p>
-      <Command what="the URL">{redirectedUrl}</Command>
+      <CopyableCommand what="the URL">{redirectedUrl}</CopyableCommand>
       <Notice tone="warn">Never give it to anyone else. If you didn’t start this test, close the page.</Notice>
     </Card>
   );

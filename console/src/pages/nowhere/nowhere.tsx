@@ -1,10 +1,10 @@
 import { Link, type WorkspaceRoute } from "../../routing";
-import { buttonClass, Empty, Page } from "../../components";
+import { buttonClass, EmptyState, Page } from "../../components";
 
-export default function Nowhere({ place }: { place: Extract<WorkspaceRoute, { page: "nowhere" }> }) {
+export default function NotFoundPage({ place }: { place: Extract<WorkspaceRoute, { page: "nowhere" }> }) {
   return (
     <Page title="Page not found" named="Page not found">
-      <Empty
+      <EmptyState
         title={place.path}
         action={
           <Link to={{ page: "home" }} className={buttonClass({ look: "primary" })}>
@@ -13,7 +13,7 @@ export default function Nowhere({ place }: { place: Extract<WorkspaceRoute, { pa
         }
       >
         The link may be wrong, or from another version of the console.
-      </Empty>
+      </EmptyState>
     </Page>
   );
 }

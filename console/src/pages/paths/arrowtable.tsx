@@ -1,19 +1,19 @@
 // The arrows of the map as a table.
 import type { ReactNode } from "react";
 import { type Column, Table } from "../../components";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
-import { Behind } from "./behind";
-import { short, type Names } from "./names";
+import { CustomersLink } from "./behind";
+import { formatShortDuration, type ActivityNames } from "./names";
 import style from "./paths.module.css";
-import { Pair } from "./steps";
+import { StepPair } from "./steps";
 import type { ViewProps } from "./view";
 
 interface ArrowTableProps {
   arrows: readonly Edge[];
   /** Also the arrows that the sliders hide, for the saved file. */
   all: () => readonly Edge[];
-  names: Names;
+  names: ActivityNames;
   chosen: { at: string; next?: string } | undefined;
   select: (chosen: { at: string; next?: string }) => void;
   place: ViewProps["place"];
@@ -38,7 +38,7 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
       key,
       title,
       (arrow) => arrow[key] ?? 0,
-      (arrow) => short(arrow[key] ?? 0),
+      (arrow) => formatShortDuration(arrow[key] ?? 0),
       `${title}, in seconds`,
     );
   const columns: Column<Edge>[] = [
@@ -48,7 +48,7 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
       main: true,
       render: ({ from, to }) => (
         <button type="button" className={style.plain} onClick={() => select({ at: from, next: to })}>
-          <Pair from={from} to={to} names={names} />
+          <StepPair from={from} to={to} names={names} />
         </button>
       ),
       saved: [
@@ -60,16 +60,16 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
       "times",
       "Event count",
       ({ n }) => n,
-      ({ n }) => number(n),
+      ({ n }) => formatNumber(n),
     ),
     figure(
       "customers",
       names.unit,
       ({ cases }) => cases,
       ({ from, to, cases }) => (
-        <Behind place={place} of={{ directly: [from, to] }}>
-          {number(cases)}
-        </Behind>
+        <CustomersLink place={place} of={{ directly: [from, to] }}>
+          {formatNumber(cases)}
+        </CustomersLink>
       ),
     ),
     wait("median", "Median wait"),

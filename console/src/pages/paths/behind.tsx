@@ -4,7 +4,7 @@ import { type Condition, Link, type WorkspaceRoute } from "../../routing";
 import type { ViewProps } from "./view";
 
 /** The route that lists the customers of the current paths who also meet the conditions in `of`. */
-export function customersBehind(
+export function customersRoute(
   place: ViewProps["place"],
   of: Condition | readonly (Condition | string)[],
 ): WorkspaceRoute {
@@ -17,12 +17,12 @@ export function customersBehind(
 
 interface BehindProps {
   place: ViewProps["place"];
-  of: Parameters<typeof customersBehind>[1];
+  of: Parameters<typeof customersRoute>[1];
   children: ReactNode;
 }
 
-export const Behind = ({ place, of, children }: BehindProps) => (
-  <Link to={customersBehind(place, of)} className="plain-link" title="View customers">
+export const CustomersLink = ({ place, of, children }: BehindProps) => (
+  <Link to={customersRoute(place, of)} className="plain-link" title="View customers">
     {children}
   </Link>
 );

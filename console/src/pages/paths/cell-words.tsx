@@ -1,7 +1,7 @@
 // Describes the conditions that select the paths behind a number in a table, funnel, cohort or attribution report.
-import type { Condition, Place } from "../../routing";
-import { micros, moment } from "../../format/times";
-import { END, type Names } from "./names";
+import type { Condition, AxisPosition } from "../../routing";
+import { toMicros, formatDateTime } from "../../format/times";
+import { END, type ActivityNames } from "./names";
 import { Step } from "./steps";
 
 /** The keys that `CellWords` describes. */
@@ -19,7 +19,7 @@ export const cellKeys = [
 
 /** A time range in words. */
 export function Time({ span = {} }: { span?: { from?: string; to?: string } }) {
-  const words = (text: string) => moment(micros(Date.parse(text)));
+  const words = (text: string) => formatDateTime(toMicros(Date.parse(text)));
   return (
     <>
       {span.from !== undefined && `since ${words(span.from)} `}
@@ -37,7 +37,7 @@ const activityAxes = new Map([
   ["last", "last activity"],
 ]);
 
-function placeWords([axis, key]: Place, names: Names): string {
+function placeWords([axis, key]: AxisPosition, names: ActivityNames): string {
   const label = activityAxes.get(axis) ?? axis.replace(/^vars\./, "").replace(/^begun_/, "entry ");
   if (typeof key !== "string") return key.before === undefined ? `${label}: other` : `${label} before ${key.before}`;
   if (key === "") return `${label} is not set`;
@@ -61,7 +61,7 @@ const depths = [
   ["in_progress", "in progress after"],
 ] as const;
 
-export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["funnel"]>; names: Names }) {
+export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["funnel"]>; names: ActivityNames }) {
   const [key, words] = depths.find(([key]) => funnel[key] !== undefined) ?? depths[0];
   const step = funnel.steps[(funnel[key] ?? 0) - 1] ?? [];
   return (
@@ -72,19 +72,22 @@ export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["
   );
 }
 
-function cellWords({ at = [], activities = [], metric = "" }: NonNullable<Condition["cell"]>, names: Names): string {
+function cellWords(
+  { at = [], activities = [], metric = "" }: NonNullable<Condition["cell"]>,
+  names: ActivityNames,
+): string {
   const counted = [activities].flat().map(names.title).join(" or ");
   const parts = [counted && `with ${counted}`, ...at.map((place) => placeWords(place, names)), metrics.get(metric)];
   return parts.filter(Boolean).join(", ") || "all paths";
 }
 
-function creditWords({ channel, model }: NonNullable<Condition["credited"]>, names: Names): string {
+function creditWords({ channel, model }: NonNullable<Condition["credited"]>, names: ActivityNames): string {
   if (channel === undefined || channel === null) return "converted without a touch";
   const touch = model === "first_touch" ? "first touch" : model === "last_touch" ? "last touch" : "touch";
   return `converted with ${touch} ${names.title(channel)}`;
 }
 
-export function CellWords({ condition, names }: { condition: Condition; names: Names }) {
+export function CellWords({ condition, names }: { condition: Condition; names: ActivityNames }) {
   const { cell, credited, converted, converted_at: convertedAt, exited, open, touching } = condition;
   const ranges = [
     ["active", touching],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { choose, type Log, rank } from "./choose";
-import { flowsOf, within } from "./flows";
+import { chooseMapContents, type Log, rankActivities } from "./choose";
+import { flowsOf, narrowToFlow } from "./flows";
 
 /** Builds a server report from a map of paths to their counts. */
 function logOf(taken: Record<string, number>): Log {
@@ -48,56 +48,57 @@ function logOf(taken: Record<string, number>): Log {
   return log;
 }
 
-const ids = (chosen: ReturnType<typeof choose>) => chosen.arrows.map(({ from, to }) => `${from}${to}`).toSorted();
+const ids = (chosen: ReturnType<typeof chooseMapContents>) =>
+  chosen.arrows.map(({ from, to }) => `${from}${to}`).toSorted();
 
-test("the map opens with enough to follow most customers, and the sliders go from there to everything", () => {
+test("the default map covers most customers, and the sliders extend it to everything", () => {
   const rare = Object.fromEntries("mnopqrstu".split("").map((name) => [`a b ${name} c`, 1]));
-  const ranked = rank(logOf({ "a b c": 80, "a c": 11, ...rare }));
-  const first = choose(ranked, { points: 6 });
+  const ranked = rankActivities(logOf({ "a b c": 80, "a c": 11, ...rare }));
+  const first = chooseMapContents(ranked, { points: 6 });
   expect(first.activities.slice(0, 3)).toEqual(["a", "b", "c"].toSorted());
   expect(first.activities).toHaveLength(6);
   expect(first.covered).toBeGreaterThanOrEqual(80);
-  const all = choose(ranked, { points: 99, arrows: 99 });
+  const all = chooseMapContents(ranked, { points: 99, arrows: 99 });
   expect([all.activities.length, all.arrows.length, all.covered]).toEqual([12, ranked.log.dfg.length, 100]);
-  expect(choose(ranked, { points: 3, arrows: 0 })).toMatchObject({
+  expect(chooseMapContents(ranked, { points: 3, arrows: 0 })).toMatchObject({
     points: 3,
     least: 2,
     count: 2,
     most: 3,
     covered: 80,
   });
-  expect(choose(ranked, { points: 3, arrows: 3 })).toMatchObject({ count: 3, covered: 91 });
+  expect(chooseMapContents(ranked, { points: 3, arrows: 3 })).toMatchObject({ count: 3, covered: 91 });
 });
 
-test("whatever is shown is reached from a beginning", () => {
+test("every activity on the map is reachable from a start", () => {
   // `x` is more frequent than `w`, but is mostly reached through `w`.
-  const ranked = rank(logOf({ "a b": 50, "a w x x x": 20, "a w": 1, "v x": 1 }));
+  const ranked = rankActivities(logOf({ "a b": 50, "a w x x x": 20, "a w": 1, "v x": 1 }));
   for (let points = 1; points <= ranked.activities.length; points += 1) {
-    const { activities, arrows } = choose(ranked, { points, arrows: 0 });
+    const { activities, arrows } = chooseMapContents(ranked, { points, arrows: 0 });
     const seen = new Set(activities.filter((name) => name in ranked.log.start_activities));
     for (let at = 0; at < points; at += 1) for (const { from, to } of arrows) if (seen.has(from)) seen.add(to);
     expect([...seen].toSorted()).toEqual(activities.toSorted());
   }
 });
 
-test("a path that was chosen is shown whole, however rare it is", () => {
-  const ranked = rank(logOf({ "a b c": 80, "a q r c": 1 }));
+test("a selected path is shown in full, however rare it is", () => {
+  const ranked = rankActivities(logOf({ "a b c": 80, "a q r c": 1 }));
   const path = ["a", "q", "r", "c"];
-  const chosen = choose(ranked, { points: 3, arrows: 2, also: path });
+  const chosen = chooseMapContents(ranked, { points: 3, arrows: 2, also: path });
   expect(chosen.activities).toEqual(expect.arrayContaining(path));
   expect(ids(chosen)).toEqual(["ab", "aq", "bc", "qr", "rc"]);
   expect(chosen).toMatchObject({ points: 3, count: 2 });
 });
 
-test("one event for each customer is a map, too", () => {
-  expect(choose(rank(logOf({ a: 3, b: 1 })), { points: 14 })).toMatchObject({
+test("a log with one event per customer still produces a map", () => {
+  expect(chooseMapContents(rankActivities(logOf({ a: 3, b: 1 })), { points: 14 })).toMatchObject({
     activities: ["a", "b"],
     arrows: [],
     covered: 4,
   });
 });
 
-test("where hardly two customers take the same path, the map opens with what happens most", () => {
+test("if almost all paths are unique, the default map shows the most frequent steps", () => {
   const names = "abcdefghijklmnopqrst".split("");
   const taken = Object.fromEntries(
     Array.from({ length: 60 }, (_, at) => [
@@ -105,7 +106,7 @@ test("where hardly two customers take the same path, the map opens with what hap
       1,
     ]),
   );
-  const { activities, arrows, covered } = choose(rank(logOf(taken)), { points: 10 });
+  const { activities, arrows, covered } = chooseMapContents(rankActivities(logOf(taken)), { points: 10 });
   expect(covered).toBeLessThan(30);
   expect(activities.length).toBe(10);
   expect(arrows.length).toBeGreaterThan(activities.length);
@@ -113,7 +114,11 @@ test("where hardly two customers take the same path, the map opens with what hap
 });
 
 const flowsIn = (taken: Record<string, number>) =>
-  flowsOf(rank(logOf(taken))).map(({ start, activities, events }) => [start, activities.toSorted().join(""), events]);
+  flowsOf(rankActivities(logOf(taken))).map(({ start, activities, events }) => [
+    start,
+    activities.toSorted().join(""),
+    events,
+  ]);
 
 test("a few customers who cross over do not join two flows, and the one with most events comes first", () => {
   expect(flowsIn({ "x y": 50, "a b c": 40, "a b c x y": 5, "a r": 1 })).toEqual([
@@ -122,20 +127,25 @@ test("a few customers who cross over do not join two flows, and the one with mos
   ]);
 });
 
-test("a second way in belongs to the flow that it leads to, and a lone activity is not a flow", () => {
+test("a second entry point joins the flow that it leads to, and a lone activity is not a flow", () => {
   expect(flowsIn({ "a b": 50, "v a b": 5, v: 5, z: 500 })).toEqual([["a", "abv", 120]]);
 });
 
 test("a flow covers only paths that stay in it, but a selected path is shown beyond it", () => {
-  const ranked = rank(logOf({ "x y": 50, "a b c": 40, "a b c x y": 5 }));
-  const [largest = ranked] = flowsOf(ranked).map((flow) => within(ranked, flow));
+  const ranked = rankActivities(logOf({ "x y": 50, "a b c": 40, "a b c x y": 5 }));
+  const [largest = ranked] = flowsOf(ranked).map((flow) => narrowToFlow(ranked, flow));
   expect(largest.log.summary.cases).toBe(45);
-  expect(choose(largest, { points: 14 })).toMatchObject({ activities: ["a", "b", "c"], covered: 40 });
-  expect(ids(choose(largest, { points: 14, also: ["a", "b", "c", "x", "y"] }))).toEqual(["ab", "bc", "cx", "xy"]);
+  expect(chooseMapContents(largest, { points: 14 })).toMatchObject({ activities: ["a", "b", "c"], covered: 40 });
+  expect(ids(chooseMapContents(largest, { points: 14, also: ["a", "b", "c", "x", "y"] }))).toEqual([
+    "ab",
+    "bc",
+    "cx",
+    "xy",
+  ]);
 });
 
 test("a broadcast and the responses to it are a flow of their own", () => {
-  const flows = flowsOf(rank(logOf({ "a b": 50, "a b audience.enrolled opened": 40 })));
+  const flows = flowsOf(rankActivities(logOf({ "a b": 50, "a b audience.enrolled opened": 40 })));
   expect(flows).toMatchObject([
     { start: "a", activities: ["a", "b"] },
     { start: "audience.enrolled", activities: ["audience.enrolled", "opened"] },
@@ -149,15 +159,15 @@ test("opening a newsletter is not a step of another flow, but opening a confirma
     "a b email.opened": 10,
     "a b c email.opened": 10,
   };
-  expect(flowsOf(rank(logOf(newsletter)))).toMatchObject([
+  expect(flowsOf(rankActivities(logOf(newsletter)))).toMatchObject([
     { activities: ["a", "b", "c"] },
     { activities: ["email.opened", "email.clicked"] },
   ]);
-  const titled = rank(logOf({ "a b": 100, "a Opened": 10, "a b Opened": 10 }));
+  const titled = rankActivities(logOf({ "a b": 100, "a Opened": 10, "a b Opened": 10 }));
   expect(flowsOf(titled, (title) => (title === "Opened" ? "email.opened" : undefined))).toMatchObject([
     { activities: ["a", "b"] },
   ]);
-  expect(flowsOf(rank(logOf({ a: 20, "a email.opened b": 50 })))).toMatchObject([
+  expect(flowsOf(rankActivities(logOf({ a: 20, "a email.opened b": 50 })))).toMatchObject([
     { activities: ["a", "email.opened", "b"] },
   ]);
 });

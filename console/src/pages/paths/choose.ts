@@ -6,13 +6,16 @@ export type Log = Pick<Reports, "summary" | "activities" | "start_activities" | 
 export const arrowId = (from: string, to: string) => `${from}\n${to}`;
 
 /** By default, arrows are added until they cover this share of the paths and steps. */
-const ENOUGH = 0.8;
+const DEFAULT_COVERAGE = 0.8;
 
 /**
  * Maps each activity to its predecessor on the widest path: the route from a start whose rarest step is most frequent.
  * Starting points and unreachable activities have no entry.
  */
-function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pick<Edge, "from" | "to" | "n">[]) {
+function widestPathPredecessors(
+  begins: Iterable<readonly [string, number]>,
+  arrows: readonly Pick<Edge, "from" | "to" | "n">[],
+) {
   const ways = new Map<string, Pick<Edge, "from" | "to" | "n">[]>();
   for (const arrow of arrows) {
     const own = ways.get(arrow.from);
@@ -39,7 +42,7 @@ function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pi
   }
 }
 
-export interface Ranked {
+export interface RankedLog {
   log: Log;
   /**
    * All activities, each listed after those through which it is reached, so that any prefix is reachable from a start.
@@ -62,8 +65,8 @@ function positions(variants: readonly Variant[]): Map<string, number> {
   return new Map([...sums].map(([name, [sum, count]]) => [name, sum / count]));
 }
 
-export function rank(log: Log): Ranked {
-  const before = widest(Object.entries(log.start_activities), log.dfg);
+export function rankActivities(log: Log): RankedLog {
+  const before = widestPathPredecessors(Object.entries(log.start_activities), log.dfg);
   const early = positions(log.variants.top);
   const at = (name: string) => early.get(name) ?? Number.MAX_SAFE_INTEGER;
   const frequent = Object.entries(log.activities)
@@ -79,7 +82,11 @@ export function rank(log: Log): Ranked {
 }
 
 /** How many customers took a path that the map shows in full. */
-function covered({ log }: Ranked, activities: ReadonlySet<string>, arrows?: ReadonlySet<string>): number {
+function countCoveredCustomers(
+  { log }: RankedLog,
+  activities: ReadonlySet<string>,
+  arrows?: ReadonlySet<string>,
+): number {
   const whole = ({ path }: Variant) =>
     path.every(
       (name, at) => activities.has(name) && (!arrows || at === 0 || arrows.has(arrowId(path[at - 1] ?? "", name))),
@@ -87,14 +94,14 @@ function covered({ log }: Ranked, activities: ReadonlySet<string>, arrows?: Read
   return log.variants.top.reduce((sum, variant) => sum + (whole(variant) ? variant.count : 0), 0);
 }
 
-export interface Wanted {
+export interface MapDetailOptions {
   points: number;
   arrows?: number;
   /** An activity, arrow or path to show regardless of the limits. */
   also?: readonly string[];
 }
 
-export interface Chosen {
+export interface MapContents {
   /** In the order of the drawing. */
   activities: string[];
   arrows: Edge[];
@@ -108,11 +115,11 @@ export interface Chosen {
 }
 
 /** Ranks the arrows between the shown activities: first those needed to reach or leave each one, then by frequency. */
-function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; arrows: Edge[] } {
+function rankArrows({ log }: RankedLog, shown: ReadonlySet<string>): { least: number; arrows: Edge[] } {
   const arrows = log.dfg.filter(({ from, to }) => shown.has(from) && shown.has(to));
   const among = (counts: Record<string, number>) => Object.entries(counts).filter(([name]) => shown.has(name));
-  const before = widest(among(log.start_activities), arrows);
-  const after = widest(
+  const before = widestPathPredecessors(among(log.start_activities), arrows);
+  const after = widestPathPredecessors(
     among(log.end_activities),
     arrows.map(({ from, to, n }) => ({ from: to, to: from, n })),
   );
@@ -121,22 +128,25 @@ function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; 
   return { least: sorted.filter(needed).length, arrows: sorted };
 }
 
-export function choose(ranked: Ranked, { points: wanted, arrows: count, also = [] }: Wanted): Chosen {
+export function chooseMapContents(
+  ranked: RankedLog,
+  { points: wanted, arrows: count, also = [] }: MapDetailOptions,
+): MapContents {
   const { activities: all, log, early } = ranked;
   const points = Math.max(1, Math.min(wanted, all.length));
   const names = new Set(all.slice(0, points));
-  const { least, arrows: between } = ordered(ranked, names);
+  const { least, arrows: between } = rankArrows(ranked, names);
   const most = between.length;
   const ids = new Set(
     between.slice(0, Math.max(least, Math.min(count ?? least, most))).map((a) => arrowId(a.from, a.to)),
   );
   if (count === undefined) {
     const end = Math.min(most, 2 * points);
-    const goal = Math.min(ENOUGH * log.summary.cases, covered(ranked, names));
+    const goal = Math.min(DEFAULT_COVERAGE * log.summary.cases, countCoveredCustomers(ranked, names));
     const all = between.reduce((sum, { n }) => sum + n, 0);
     let steps = between.slice(0, least).reduce((sum, { n }) => sum + n, 0);
     for (const { from, to, n } of between.slice(least, end)) {
-      if (steps >= ENOUGH * all && covered(ranked, names, ids) >= goal) break;
+      if (steps >= DEFAULT_COVERAGE * all && countCoveredCustomers(ranked, names, ids) >= goal) break;
       ids.add(arrowId(from, to));
       steps += n;
     }
@@ -158,6 +168,6 @@ export function choose(ranked: Ranked, { points: wanted, arrows: count, also = [
     least,
     count: slider,
     most,
-    covered: covered(ranked, names, ids),
+    covered: countCoveredCustomers(ranked, names, ids),
   };
 }

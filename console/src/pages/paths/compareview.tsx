@@ -1,32 +1,32 @@
 // Compares two groups of customers, and shows which differences are statistically significant.
 import type { ReactNode } from "react";
-import { type Condition, groupOf, othersOf } from "../../routing";
-import { Button, Chip, type Column, Empty, Panel, Shown, Table } from "../../components";
-import { number, rate, percent } from "../../format/numbers";
-import { span } from "../../format/times";
+import { type Condition, parseGroup, complementOf } from "../../routing";
+import { Button, Chip, type Column, EmptyState, Panel, ReadResult, Table } from "../../components";
+import { formatNumber, formatRate, formatPercent } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
 import { Journeys, useRead } from "../../api";
 import type { Comparison } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
-import { Behind } from "./behind";
-import { AddCondition, Worded } from "./conditions";
+import { CustomersLink } from "./behind";
+import { AddCondition, ConditionDescription } from "./conditions";
 import { END } from "./names";
 import style from "./paths.module.css";
-import { Pair, Step } from "./steps";
+import { StepPair, Step } from "./steps";
 import type { ViewProps } from "./view";
 
 /** One value for each group. */
-type Two<T = number> = readonly [first: T, second: T];
+type GroupPair<T = number> = readonly [first: T, second: T];
 
 interface Difference {
   key: string;
   what: ReactNode;
   /** The label as plain text, for exported files. */
   description: string;
-  figures: Two<number | null>;
+  figures: GroupPair<number | null>;
   /** The values are durations in seconds, not shares. */
   times?: boolean;
   differs: boolean;
-  cases?: Two;
+  cases?: GroupPair;
   /** The condition that selects the customers counted in this row. */
   of?: Condition;
 }
@@ -65,7 +65,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
             Ended at <Step name={from} names={names} />
           </>
         ) : (
-          <Pair from={from} to={to} names={names} />
+          <StepPair from={from} to={to} names={names} />
         ),
         description: last ? `Ended at ${from}` : `${from}, then ${to}`,
         figures: share,
@@ -78,7 +78,7 @@ function differences({ duration, goal, activities, follows }: Comparison, names:
         key: `wait ${from}\n${to}`,
         what: (
           <>
-            Median wait <Pair from={from} to={to} names={names} />
+            Median wait <StepPair from={from} to={to} names={names} />
           </>
         ),
         description: `Median wait from ${from} to ${to}`,
@@ -129,7 +129,7 @@ function Group({
       <span className={style.note}>{label}</span>
       {texts.map((text) => (
         <Chip key={text} description="this filter" remove={() => set(texts.filter((other) => other !== text))}>
-          <Worded text={text} names={names} />
+          <ConditionDescription text={text} names={names} />
         </Chip>
       ))}
       {texts.length === 0 && <Chip>{empty}</Chip>}
@@ -145,14 +145,14 @@ function Group({
   );
 }
 
-const shown = (figure: number | null | undefined, times: boolean | undefined) =>
-  typeof figure !== "number" ? "–" : times ? span(figure) : percent(figure, 1);
+const formatMetric = (figure: number | null | undefined, times: boolean | undefined) =>
+  typeof figure !== "number" ? "–" : times ? formatDuration(figure) : formatPercent(figure, 1);
 
 function Differences({ compared, ...props }: ViewProps & { compared: Comparison }) {
   const { place, names, change } = props;
-  const group = groupOf(place.group).filter((one) => typeof one === "object");
-  const second = groupOf(place.with);
-  const sides = [group, second.length > 0 ? second : [othersOf(group)]] as const;
+  const group = parseGroup(place.group).filter((one) => typeof one === "object");
+  const second = parseGroup(place.with);
+  const sides = [group, second.length > 0 ? second : [complementOf(group)]] as const;
   const all = differences(compared, names);
   const sure = all.filter(({ differs }) => differs);
   const rows = place.all ? all : sure;
@@ -162,12 +162,14 @@ function Differences({ compared, ...props }: ViewProps & { compared: Comparison 
     number: true,
     render: ({ key, figures, times, cases, of }) => (
       <>
-        {key === "goal" && cases ? rate(cases[index], compared.cases[index]) : shown(figures[index], times)}{" "}
+        {key === "goal" && cases
+          ? formatRate(cases[index], compared.cases[index])
+          : formatMetric(figures[index], times)}{" "}
         {cases && of && (
           <small className={style.cases}>
-            <Behind place={place} of={[...sides[index], of]}>
-              {number(cases[index])}
-            </Behind>
+            <CustomersLink place={place} of={[...sides[index], of]}>
+              {formatNumber(cases[index])}
+            </CustomersLink>
           </small>
         )}
       </>
@@ -196,13 +198,13 @@ function Differences({ compared, ...props }: ViewProps & { compared: Comparison 
   return (
     <>
       <p className={style.note}>
-        <Behind place={place} of={sides[0]}>
+        <CustomersLink place={place} of={sides[0]}>
           {names.count(compared.cases[0])}
-        </Behind>{" "}
+        </CustomersLink>{" "}
         in the first group,{" "}
-        <Behind place={place} of={sides[1]}>
-          {number(compared.cases[1])}
-        </Behind>{" "}
+        <CustomersLink place={place} of={sides[1]}>
+          {formatNumber(compared.cases[1])}
+        </CustomersLink>{" "}
         {second.length > 0 ? "in the second" : "others"}.{" "}
         {few
           ? `Each group needs ${compared.least_cases} or more for a significance test.`
@@ -235,15 +237,15 @@ function Comparison(props: ViewProps) {
     place,
     ["compare"],
     {
-      compare: { group: groupOf(place.group), with: groupOf(place.with) },
+      compare: { group: parseGroup(place.group), with: parseGroup(place.with) },
       goals: place.goal,
     },
     { keep: 2 },
   );
   return (
-    <Shown read={read} lines={8}>
+    <ReadResult read={read} lines={8}>
       {({ reports }) => <Differences {...props} compared={reports.compare} />}
-    </Shown>
+    </ReadResult>
   );
 }
 
@@ -280,7 +282,7 @@ export function CompareView(props: ViewProps) {
       </div>
       {group.length === 0 ? (
         <Panel>
-          <Empty
+          <EmptyState
             title="Choose a group to compare"
             icon="paths"
             action={
@@ -295,7 +297,7 @@ export function CompareView(props: ViewProps) {
           >
             Add a filter to the first group, such as an activity, to see how it differs from everyone else. Or look at
             recent changes.
-          </Empty>
+          </EmptyState>
         </Panel>
       ) : (
         <Comparison {...props} />

@@ -1,12 +1,12 @@
 // Shows the conditions that filter paths, with controls to add and remove them.
 import { lazy, type ReactNode, Suspense } from "react";
-import { type Condition, conditionOf, type PathsPlace } from "../../routing";
+import { type Condition, parseCondition, type PathsRoute } from "../../routing";
 import { useAudienceOptions } from "../../api/audiences/audience-list";
-import { Chip, Menu, type MenuItem, Picker, Spoken } from "../../components";
+import { Chip, Menu, type MenuItem, Picker, ScreenReaderText } from "../../components";
 import { dayKey, now } from "../../format/times";
 import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
-import { END, type Names, START } from "./names";
-import { Pair, Step, Steps } from "./steps";
+import { END, type ActivityNames, START } from "./names";
+import { StepPair, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
 
 const PropertyFilters = lazy(() => import("./property-filters"));
@@ -19,11 +19,16 @@ export const PropertyRows = (props: Pick<ViewProps, "place" | "change">) => (
 const listOf = (names: string | readonly string[] = []) => (typeof names === "string" ? [names] : names);
 
 /** Conditions on one activity, in words. */
-const words = { has: "with", lacks: "without", begins: "starting with", ends: "ending with" } as const;
-type Simple = keyof typeof words;
-const simple = Object.keys(words) as Simple[];
+const activityConditionLabels = {
+  has: "with",
+  lacks: "without",
+  begins: "starting with",
+  ends: "ending with",
+} as const;
+type ActivityConditionKey = keyof typeof activityConditionLabels;
+const activityConditionKeys = Object.keys(activityConditionLabels) as ActivityConditionKey[];
 
-function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Names }) {
+function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: ActivityNames }) {
   const [step, from, to] = flow.link;
   const back = flow.report === "paths_to";
   if (to === END || to === START) {
@@ -35,42 +40,43 @@ function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Na
   }
   return (
     <>
-      step {step}: <Pair from={back ? to : from} to={back ? from : to} names={names} />
+      step {step}: <StepPair from={back ? to : from} to={back ? from : to} names={names} />
     </>
   );
 }
 
 /** Describes a condition in words, or shows its source if there is no wording for it. */
-export function Worded({ text, names }: { text: string; names: Names }): ReactNode {
+export function ConditionDescription({ text, names }: { text: string; names: ActivityNames }): ReactNode {
   const span = spans.find(([value]) => value !== "" && value === text);
-  if (span) return <>{lower(span[1])}</>;
-  const condition = conditionOf(text);
+  if (span) return <>{lowerFirst(span[1])}</>;
+  const condition = parseCondition(text);
   if (typeof condition !== "object") return <code>{text}</code>;
   const { directly, path, flow, funnel, begun, event, version, vars, any, not, ...rest } = condition;
   const others = Object.keys(rest);
-  const isKnown = (key: string) => simple.includes(key as Simple) || cellKeys.includes(key);
+  const isKnown = (key: string) =>
+    activityConditionKeys.includes(key as ActivityConditionKey) || cellKeys.includes(key);
   const given =
     [directly, path, flow, funnel, begun, event, version, vars, any, not].filter(Boolean).length + others.length;
   if (given === 0 || !others.every(isKnown)) return <code>{text}</code>;
   return (
     <>
-      {simple.map((key) => {
+      {activityConditionKeys.map((key) => {
         const activities = listOf(rest[key]);
         return activities.map((name, at) => (
           <span key={`${key} ${name}`}>
-            {at === 0 ? words[key] : "or"} <Step name={name} names={names} />{" "}
+            {at === 0 ? activityConditionLabels[key] : "or"} <Step name={name} names={names} />{" "}
           </span>
         ));
       })}
       {not && (
         <>
-          not (<Worded text={JSON.stringify(not)} names={names} />){" "}
+          not (<ConditionDescription text={JSON.stringify(not)} names={names} />){" "}
         </>
       )}
       {any?.map((one, at) => (
         <span key={JSON.stringify(one)}>
           {at > 0 && "or "}
-          <Worded text={JSON.stringify(one)} names={names} />{" "}
+          <ConditionDescription text={JSON.stringify(one)} names={names} />{" "}
         </span>
       ))}
       {event && (
@@ -93,7 +99,7 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
           entered <Time span={begun} />
         </>
       )}
-      {directly && <Pair from={directly[0]} to={directly[1]} names={names} />}
+      {directly && <StepPair from={directly[0]} to={directly[1]} names={names} />}
       {path && (
         <>
           exactly <Steps path={path} names={names} />
@@ -115,11 +121,11 @@ export const spans = [
   ["365d", "Entered in the last 365 days"],
 ] as const;
 
-const lower = (words: string) => words.charAt(0).toLowerCase() + words.slice(1);
+const lowerFirst = (words: string) => words.charAt(0).toLowerCase() + words.slice(1);
 
 const today = () => dayKey(now());
 
-type Times = Pick<PathsPlace, "since" | "until">;
+type Times = Pick<PathsRoute, "since" | "until">;
 
 const entryLabels = { name: "Entry date", spans, since: "First day", until: "Last day" };
 
@@ -139,17 +145,17 @@ interface BegunProps {
 }
 
 /** The filter on event dates. */
-function During({ place: { during = "" }, change }: Pick<ViewProps, "place" | "change">) {
+function EventDateFilter({ place: { during = "" }, change }: Pick<ViewProps, "place" | "change">) {
   const [since, until] = during.split("..");
   const set = (next: Times) => {
     const days = { since, until, ...next };
     change({ during: days.until === undefined ? days.since : `${days.since ?? ""}..${days.until}` });
   };
-  return <Begun place={{ since, until }} change={set} labels={eventLabels} />;
+  return <StartDateFilter place={{ since, until }} change={set} labels={eventLabels} />;
 }
 
 /** The filter on when paths started: a period that ends now, or an inclusive range of days. */
-export function Begun({ place, change, labels = entryLabels }: BegunProps) {
+export function StartDateFilter({ place, change, labels = entryLabels }: BegunProps) {
   const { since = "", until } = place;
   const known = spans.some(([value]) => value === since) && until === undefined;
   const days = known ? undefined : { since, until: until ?? "" };
@@ -185,7 +191,7 @@ export function Begun({ place, change, labels = entryLabels }: BegunProps) {
 
 interface ChoosesProps {
   label: string;
-  names: Names;
+  names: ActivityNames;
   /** The activities that a condition can name. */
   activities: readonly string[];
   /** Also offers conditions on when a path started. */
@@ -206,7 +212,7 @@ export const AddCondition = ({ label, names, activities, times, versions = [], o
     items={[
       ...others,
       ...(times ? spans.slice(1) : []).map(([value, text]) => ({
-        label: lower(text),
+        label: lowerFirst(text),
         group: "Entry date",
         run: () => add(value),
       })),
@@ -215,10 +221,10 @@ export const AddCondition = ({ label, names, activities, times, versions = [], o
         group: "Journey version",
         run: () => add(JSON.stringify({ version })),
       })),
-      ...simple.flatMap((key) =>
+      ...activityConditionKeys.flatMap((key) =>
         activities.map((name) => ({
-          label: `${words[key]} ${names.title(name)}`,
-          group: `Paths ${words[key]}`,
+          label: `${activityConditionLabels[key]} ${names.title(name)}`,
+          group: `Paths ${activityConditionLabels[key]}`,
           run: () => add(JSON.stringify({ [key]: name })),
         })),
       ),
@@ -267,8 +273,8 @@ export function Conditions({
             )
           }
         >
-          <Spoken>Only paths </Spoken>
-          <Worded text={text} names={names} />
+          <ScreenReaderText>Only paths </ScreenReaderText>
+          <ConditionDescription text={text} names={names} />
         </Chip>
       ))}
       {hide.map((name) => (
@@ -285,8 +291,8 @@ export function Conditions({
           hidden: <Step name={name} names={names} />
         </Chip>
       ))}
-      <Begun place={place} change={change} />
-      {during && <During place={place} change={change} />}
+      <StartDateFilter place={place} change={change} />
+      {during && <EventDateFilter place={place} change={change} />}
       {audience && (
         <Picker
           label="Audience"

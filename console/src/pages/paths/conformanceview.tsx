@@ -1,25 +1,25 @@
 // Shows where customers deviate from a journey's transitions, or from the most common paths.
 import { Link } from "../../routing";
-import { type Column, Empty, Panel, Shown, Table } from "../../components";
-import { many, number } from "../../format/numbers";
+import { type Column, EmptyState, Panel, ReadResult, Table } from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
 import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Conformance } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { useTitles } from "../../api/journeys/titles";
-import { Behind } from "./behind";
-import { portion } from "./names";
+import { CustomersLink } from "./behind";
+import { formatShare } from "./names";
 import style from "./paths.module.css";
-import { Pair, Share, Step } from "./steps";
+import { StepPair, Share, Step } from "./steps";
 import type { ViewProps } from "./view";
 
-interface Outside {
+interface Deviation {
   /** `from` is absent at the start of a path, and `to` at its end. */
   from?: string;
   to?: string;
   times: number;
 }
 
-function outside({ bad_edges, bad_starts, bad_ends }: Conformance["edge_check"]): Outside[] {
+function listDeviations({ bad_edges, bad_starts, bad_ends }: Conformance["edge_check"]): Deviation[] {
   return [
     ...bad_edges.map(([from, to, times]) => ({ from, to, times })),
     ...Object.entries(bad_starts).map(([to, times]) => ({ to, times })),
@@ -27,23 +27,25 @@ function outside({ bad_edges, bad_starts, bad_ends }: Conformance["edge_check"])
   ].toSorted((a, b) => b.times - a.times);
 }
 
-const conditionOf = ({ from, to }: Outside) =>
+const conditionOf = ({ from, to }: Deviation) =>
   from === undefined ? { begins: to ?? "" } : to === undefined ? { ends: from } : { directly: [from, to] as const };
 
 export function ConformanceView({ place, ranked, names }: ViewProps) {
   // Skip alignments, which are expensive to compute and are not shown.
   const read = usePathReports(place, ["conformance"], { align_limit: 0 }, { keep: 2 });
   const allRows = async () =>
-    outside((await completeReport(place, "conformance", { align_limit: 0, deviations_top: unlimited })).edge_check);
+    listDeviations(
+      (await completeReport(place, "conformance", { align_limit: 0, deviations_top: unlimited })).edge_check,
+    );
   const titles = useTitles(place.workspace);
   const all = ranked.log.summary.cases;
   return (
-    <Shown read={read} lines={8}>
+    <ReadResult read={read} lines={8}>
       {({ reports: { conformance } }) => {
         const { model, edge_check: check } = conformance;
-        const rows = outside(check);
+        const rows = listDeviations(check);
         const most = rows[0]?.times ?? 1;
-        const columns: Column<Outside>[] = [
+        const columns: Column<Deviation>[] = [
           {
             key: "step",
             title: "Deviations",
@@ -58,7 +60,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
                   ends with <Step name={from} names={names} />
                 </span>
               ) : (
-                <Pair from={from} to={to} names={names} />
+                <StepPair from={from} to={to} names={names} />
               ),
             saved: [
               ["From", ({ from }) => from],
@@ -69,7 +71,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             key: "times",
             title: "Event count",
             number: true,
-            render: ({ times }) => <Share of={times / most}>{number(times)}</Share>,
+            render: ({ times }) => <Share of={times / most}>{formatNumber(times)}</Share>,
             saved: [["Event count", ({ times }) => times]],
           },
           {
@@ -77,20 +79,21 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             title: "Customers",
             silent: true,
             render: (step) => (
-              <Behind place={place} of={conditionOf(step)}>
+              <CustomersLink place={place} of={conditionOf(step)}>
                 View customers
-              </Behind>
+              </CustomersLink>
             ),
           },
         ];
         return (
           <>
             <p className={style.note}>
-              {number(check.conforming_cases)} of {names.count(all)} ({portion(check.conforming_cases, all)}) followed{" "}
+              {formatNumber(check.conforming_cases)} of {names.count(all)} ({formatShare(check.conforming_cases, all)})
+              followed{" "}
               {place.model === undefined ? (
                 <>
-                  the {many(model.from_top_variants ?? 0, "most frequent path")}. To compare with a journey, select its
-                  signals as the data source.
+                  the {pluralise(model.from_top_variants ?? 0, "most frequent path")}. To compare with a journey, select
+                  its signals as the data source.
                 </>
               ) : (
                 <>
@@ -101,9 +104,9 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             </p>
             {rows.length === 0 ? (
               <Panel>
-                <Empty title="No deviations" icon="check">
+                <EmptyState title="No deviations" icon="check">
                   Unexpected steps appear here, with the customers who took them.
-                </Empty>
+                </EmptyState>
               </Panel>
             ) : (
               <Panel flush>
@@ -120,6 +123,6 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
           </>
         );
       }}
-    </Shown>
+    </ReadResult>
   );
 }

@@ -1,22 +1,32 @@
 // Lists paths with their customers, most recently active first.
-import { conditionsOf, Link, rangeOf } from "../../routing";
+import { conditionsOf, Link, parseTimeRange } from "../../routing";
 import { startDownload } from "../../api/customers/start-download";
-import { AsCommand, Button, type Column, Empty, Panel, savedCells, SaveTable, Shown, Table } from "../../components";
-import { many, number } from "../../format/numbers";
-import { quoted } from "../../format/shell";
-import { micros, moment, span } from "../../format/times";
+import {
+  CliEquivalent,
+  Button,
+  type Column,
+  EmptyState,
+  Panel,
+  savedCells,
+  SaveTable,
+  ReadResult,
+  Table,
+} from "../../components";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
+import { toMicros, formatDateTime, formatDuration } from "../../format/times";
 import { allCases } from "../../api/analytics/path-records";
 import type { Case, Reports } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
-import { pathsOf } from "./names";
+import { describePathCount } from "./names";
 import style from "./paths.module.css";
 import { Step } from "./steps";
 import type { ViewProps } from "./view";
 
-const some = 100;
-const most = 5_000;
+const INITIAL_ROW_LIMIT = 100;
+const MAX_ROWS = 5_000;
 
-function command(
+function cliCommand(
   {
     only,
     hide = [],
@@ -34,35 +44,37 @@ function command(
   top: number,
 ): string {
   const conditions = conditionsOf({ only, since, until });
-  const filters = conditions.map((one) => ` --filter ${quoted(typeof one === "string" ? one : JSON.stringify(one))}`);
-  const events = rangeOf(during ?? "");
+  const filters = conditions.map(
+    (one) => ` --filter ${shellQuote(typeof one === "string" ? one : JSON.stringify(one))}`,
+  );
+  const events = parseTimeRange(during ?? "");
   const source = [
-    of && ` --definition ${quoted(of)}`,
-    stages && ` --stages-of ${quoted(stages)}`,
+    of && ` --definition ${shellQuote(of)}`,
+    stages && ` --stages-of ${shellQuote(stages)}`,
     stages && version && ` --journey-version ${version}`,
     stages && details && " --details",
-    model && ` --model ${quoted(model)}`,
+    model && ` --model ${shellQuote(model)}`,
     messages && " --messages",
-    audience && ` --audience ${quoted(audience)}`,
+    audience && ` --audience ${shellQuote(audience)}`,
     events.from && ` --events-since ${events.from}`,
     events.to && ` --events-until ${events.to}`,
     conditions.some((one) => /"(in_progress|lost|exited|open)":/.test(JSON.stringify(one))) && " --as-of now",
-    ...hide.map((name) => ` --hide ${quoted(name)}`),
+    ...hide.map((name) => ` --hide ${shellQuote(name)}`),
   ];
   return `sojourn path customers${source.filter(Boolean).join("")}${filters.join("")} --top ${top}`;
 }
 
-const time = (text: string | null) => text && moment(micros(Date.parse(text)));
+const formatIsoTime = (text: string | null) => text && formatDateTime(toMicros(Date.parse(text)));
 const savedTime = (text: string | null) => (text === null ? undefined : new Date(text));
 
 /** Counts paths as customers only if each customer has one. */
-function count({ total, customers }: Reports["cases"], isJourney: boolean): string {
-  if (!isJourney) return pathsOf({ cases: total, customers });
-  const entries = many(total, "entry", "entries");
-  return total === customers ? entries : `${entries} of ${many(customers, "customer")}`;
+function formatPathCount({ total, customers }: Reports["cases"], isJourney: boolean): string {
+  if (!isJourney) return describePathCount({ cases: total, customers });
+  const entries = pluralise(total, "entry", "entries");
+  return total === customers ? entries : `${entries} of ${pluralise(customers, "customer")}`;
 }
 
-const pathNumber: Column<Case> = { key: "path", title: "Path no.", render: ({ path }) => number(path) };
+const pathNumber: Column<Case> = { key: "path", title: "Path no.", render: ({ path }) => formatNumber(path) };
 
 function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {
   const columns: Column<Case>[] = [
@@ -82,14 +94,14 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
     {
       key: "started",
       title: "Started",
-      render: ({ first_event: at }) => time(at),
+      render: ({ first_event: at }) => formatIsoTime(at),
       saved: [["Started (UTC)", ({ first_event: at }) => savedTime(at)]],
     },
     {
       key: "events",
       title: "Events",
       number: true,
-      render: ({ events }) => number(events),
+      render: ({ events }) => formatNumber(events),
       saved: [["Events", ({ events }) => events]],
     },
     {
@@ -108,14 +120,14 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
       key: "at",
       title: "Last event",
       number: true,
-      render: ({ last_event: at }) => time(at),
+      render: ({ last_event: at }) => formatIsoTime(at),
       saved: [["Last event (UTC)", ({ last_event: at }) => savedTime(at)]],
     },
     {
       key: "took",
       title: "Duration",
       number: true,
-      render: ({ duration_s: seconds }) => span(seconds),
+      render: ({ duration_s: seconds }) => formatDuration(seconds),
       saved: [["Duration in seconds", ({ duration_s: seconds }) => seconds]],
     },
   ];
@@ -128,7 +140,7 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
 }
 
 export function CustomersView({ place, names, change }: Pick<ViewProps, "place" | "names" | "change">) {
-  const top = place.all ? most : some;
+  const top = place.all ? MAX_ROWS : INITIAL_ROW_LIMIT;
   const read = usePathReports(place, ["cases"], { cases_top: top }, { keep: 2 });
   const saved = async (total: number) => {
     await startDownload(place.workspace, "PATHS");
@@ -136,29 +148,31 @@ export function CustomersView({ place, names, change }: Pick<ViewProps, "place" 
     return savedCells(columnsOf(rows, names), rows);
   };
   return (
-    <Shown read={read} lines={8}>
+    <ReadResult read={read} lines={8}>
       {({ reports: { cases }, missingShards }) => (
         <>
           <div className={style.bar}>
             <p className={style.note} role="status">
-              {count(cases, place.stages !== undefined)}
+              {formatPathCount(cases, place.stages !== undefined)}
               {cases.total > cases.cases.length && (
                 <>
-                  ; showing the {number(cases.cases.length)} most recently active.{" "}
+                  ; showing the {formatNumber(cases.cases.length)} most recently active.{" "}
                   {!place.all && (
                     <Button small look="quiet" onClick={() => change({ all: true })}>
-                      Show {number(Math.min(most, cases.total))}
+                      Show {formatNumber(Math.min(MAX_ROWS, cases.total))}
                     </Button>
                   )}
                 </>
               )}
-              {missingShards > 0 && ` Incomplete: ${many(missingShards, "shard")} unavailable.`}
+              {missingShards > 0 && ` Incomplete: ${pluralise(missingShards, "shard")} unavailable.`}
             </p>
             {cases.total > 0 && <SaveTable file="customers" cells={() => saved(cases.total)} />}
           </div>
           <Panel flush>
             {cases.total === 0 ? (
-              <Empty title="No matching paths">No recorded path matches this data source and these filters.</Empty>
+              <EmptyState title="No matching paths">
+                No recorded path matches this data source and these filters.
+              </EmptyState>
             ) : (
               <Table
                 caption="Customers, most recently active first"
@@ -168,9 +182,9 @@ export function CustomersView({ place, names, change }: Pick<ViewProps, "place" 
               />
             )}
           </Panel>
-          {place.config === undefined && <AsCommand>{command(place, top)}</AsCommand>}
+          {place.config === undefined && <CliEquivalent>{cliCommand(place, top)}</CliEquivalent>}
         </>
       )}
-    </Shown>
+    </ReadResult>
   );
 }

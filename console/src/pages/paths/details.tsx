@@ -1,29 +1,29 @@
 // The metrics of the activity, arrow or path that is selected in the map.
 import type { Condition, PathMeasure } from "../../routing";
 import { Button, Panel } from "../../components";
-import { number } from "../../format/numbers";
-import { span } from "../../format/times";
+import { formatNumber } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
 import type { Edge } from "../../api/path-reports";
-import { Behind } from "./behind";
-import { figureOf, valueOf } from "./measures";
-import { pathOf, portion, short, shortName } from "./names";
+import { CustomersLink } from "./behind";
+import { formatMeasure, valueOf } from "./measures";
+import { findVariant, formatShare, formatShortDuration, shortName } from "./names";
 import style from "./paths.module.css";
-import { Pair, Step, Steps } from "./steps";
+import { StepPair, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
 
 /** Labelled values. A value with a condition (`of`) links to the matching customers. */
-type Figures = readonly (readonly [words: string, value: string, of?: Condition])[];
+type MetricRows = readonly (readonly [words: string, value: string, of?: Condition])[];
 
-const List = ({ figures, place }: { figures: Figures; place: ViewProps["place"] }) => (
+const MetricList = ({ figures, place }: { figures: MetricRows; place: ViewProps["place"] }) => (
   <dl className={style.figures}>
     {figures.map(([words, value, of]) => (
       <div key={words}>
         <dt>{words}</dt>
         <dd>
           {of ? (
-            <Behind place={place} of={of}>
+            <CustomersLink place={place} of={of}>
               {value}
-            </Behind>
+            </CustomersLink>
           ) : (
             value
           )}
@@ -33,10 +33,10 @@ const List = ({ figures, place }: { figures: Figures; place: ViewProps["place"] 
   </dl>
 );
 
-const times = ({ median = 0, p95 = 0, sum = 0 }: Pick<Edge, "median" | "p95" | "sum">): Figures => [
-  ["Median wait", span(median)],
-  ["95th percentile", span(p95)],
-  ["Total wait", short(sum)],
+const durationRows = ({ median = 0, p95 = 0, sum = 0 }: Pick<Edge, "median" | "p95" | "sum">): MetricRows => [
+  ["Median wait", formatDuration(median)],
+  ["95th percentile", formatDuration(p95)],
+  ["Total wait", formatShortDuration(sum)],
 ];
 
 function Neighbours({
@@ -61,7 +61,7 @@ function Neighbours({
           <li key={name}>
             <button type="button" className={style.plain} onClick={() => select(arrow)}>
               <Step name={name} names={names} />
-              <span>{figureOf(arrow, measure)}</span>
+              <span>{formatMeasure(arrow, measure)}</span>
             </button>
           </li>
         ))}
@@ -75,10 +75,10 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
   const own = Object.hasOwn(log.activities, name) ? log.activities[name] : undefined;
   if (!own) return <p className={style.note}>Activity not found.</p>;
   const all = log.summary.cases;
-  const share = (value = 0) => `${number(value)}, ${portion(value, all)}`;
-  const figures: Figures = [
+  const share = (value = 0) => `${formatNumber(value)}, ${formatShare(value, all)}`;
+  const figures: MetricRows = [
     [names.unit, share(own.cases), { has: name }],
-    ["Event count", number(own.events)],
+    ["Event count", formatNumber(own.events)],
     ["Start here", share(log.start_activities[name]), { begins: name }],
     [
       place.stages === undefined ? "End here" : "Ended or waiting here",
@@ -94,7 +94,7 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
       .map((arrow) => [arrow[other], arrow] as const);
   return (
     <>
-      <List place={place} figures={figures.filter(([, value]) => value !== share(0))} />
+      <MetricList place={place} figures={figures.filter(([, value]) => value !== share(0))} />
       <div className={style.buttons}>
         <Button small onClick={() => change({ view: "paths" }, false)}>
           Paths through it
@@ -124,9 +124,9 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
 /** The selected path, with controls to step through the other paths. */
 function Path({ place, ranked: { log }, names, change }: ViewProps) {
   const variants = log.variants.top;
-  const variant = pathOf(variants, place.path);
+  const variant = findVariant(variants, place.path);
   if (!variant)
-    return <p className={style.note}>This path is not among the {number(variants.length)} most frequent.</p>;
+    return <p className={style.note}>This path is not among the {formatNumber(variants.length)} most frequent.</p>;
   const at = variants.indexOf(variant);
   const to = (index: number) => {
     const other = variants[index];
@@ -135,15 +135,15 @@ function Path({ place, ranked: { log }, names, change }: ViewProps) {
   const [before, after] = [to(at - 1), to(at + 1)];
   return (
     <>
-      <List
+      <MetricList
         place={place}
         figures={[
           [
             names.unit,
-            `${number(variant.count)}, ${portion(variant.count, log.summary.cases)}`,
+            `${formatNumber(variant.count)}, ${formatShare(variant.count, log.summary.cases)}`,
             { path: variant.path },
           ],
-          ["Median duration", span(variant.median)],
+          ["Median duration", formatDuration(variant.median)],
         ]}
       />
       <Steps path={variant.path} names={names} />
@@ -171,7 +171,7 @@ export function Details(props: ViewProps) {
     const index = ranked.log.variants.top.findIndex((variant) => shortName(variant.path) === path);
     return (
       <Panel
-        title={index < 0 ? "Path" : `Path ${number(index + 1)} of ${number(ranked.log.variants.total)}`}
+        title={index < 0 ? "Path" : `Path ${formatNumber(index + 1)} of ${formatNumber(ranked.log.variants.total)}`}
         beside={close}
       >
         <div className={style.details}>
@@ -194,15 +194,15 @@ export function Details(props: ViewProps) {
   return (
     <Panel title="Step" beside={close}>
       <div className={style.details}>
-        <Pair from={at} to={next} names={names} />
+        <StepPair from={at} to={next} names={names} />
         {arrow ? (
           <>
-            <List
+            <MetricList
               place={place}
               figures={[
-                ["Event count", number(arrow.n)],
-                [names.unit, number(arrow.cases), { directly: [at, next] }],
-                ...times(arrow),
+                ["Event count", formatNumber(arrow.n)],
+                [names.unit, formatNumber(arrow.cases), { directly: [at, next] }],
+                ...durationRows(arrow),
               ]}
             />
             <div className={style.buttons}>

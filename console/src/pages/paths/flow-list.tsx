@@ -1,6 +1,6 @@
 // Chooses the flow that the map shows.
 import { Panel } from "../../components";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { ALL_FLOWS, type Flow } from "./flows";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
@@ -22,7 +22,7 @@ export function FlowList({ flows, current, ranked, names, change }: FlowListProp
           change({ flow, points: undefined, arrows: undefined, at: undefined, next: undefined, path: undefined }, false)
         }
       >
-        <span>{label}</span> <span className={style.note}>{number(events)}</span>
+        <span>{label}</span> <span className={style.note}>{formatNumber(events)}</span>
       </button>
     </li>
   );

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { Link } from "../../api/path-reports";
-import { flowOf, OPEN, OTHER, OVER, placed, withOpen } from "./flow";
+import { flowOf, IN_PROGRESS, OTHER, ENDED, layOutFlow, splitOpenPaths } from "./flow";
 import { END } from "./names";
 
-const wide = { columns: 9, rows: 7, share: 0.02 };
+const wideLimits = { columns: 9, rows: 7, share: 0.02 };
 
 /** Builds the server's links from a map of paths to their counts. */
 function linksOf(taken: Record<string, number>): Link[] {
@@ -23,10 +23,13 @@ function linksOf(taken: Record<string, number>): Link[] {
 
 const total = (nodes: { count: number }[]) => nodes.reduce((sum, { count }) => sum + count, 0);
 
-test("every column has all customers, and what comes in goes out", () => {
+test("every column totals all customers, and each node's inflow equals its outflow", () => {
   const rare = Object.fromEntries("mnopqrstuvw".split("").map((name) => [`a b ${name} c`, 1]));
   for (const rows of [1, 3, 7]) {
-    const { columns, bands } = flowOf(linksOf({ "a b c": 60, "a c": 20, a: 5, "d a": 4, ...rare }), { ...wide, rows });
+    const { columns, bands } = flowOf(linksOf({ "a b c": 60, "a c": 20, a: 5, "d a": 4, ...rare }), {
+      ...wideLimits,
+      rows,
+    });
     expect(columns.map(total)).toEqual(columns.map(() => 100));
     for (const [column, nodes] of columns.entries()) {
       for (const { name, count } of nodes) {
@@ -39,25 +42,25 @@ test("every column has all customers, and what comes in goes out", () => {
   }
 });
 
-test("small activities are gathered, a single one is not, and the last column is where all have ended", () => {
-  const { columns } = flowOf(linksOf({ "a b": 96, "a c": 1, "a d": 1, "a e": 2 }), { ...wide, rows: 1 });
+test("rare activities are grouped unless there is only one, and the flow stops once all paths have ended", () => {
+  const { columns } = flowOf(linksOf({ "a b": 96, "a c": 1, "a d": 1, "a e": 2 }), { ...wideLimits, rows: 1 });
   expect(columns.map((nodes) => nodes.map(({ name, count }) => [name, count]))).toEqual([
     [["a", 100]],
     [
       ["b", 96],
       [OTHER, 4],
     ],
-    [[OVER, 100]],
+    [[ENDED, 100]],
   ]);
   expect(columns[1]?.[1]?.of?.toSorted()).toEqual(["c", "d", "e"]);
-  const alone = flowOf(linksOf({ "a b": 99, "a c": 1 }), wide);
+  const alone = flowOf(linksOf({ "a b": 99, "a c": 1 }), wideLimits);
   expect(alone.columns[1]?.map(({ name }) => name)).toEqual(["b", "c"]);
-  expect(flowOf([], wide)).toEqual({ columns: [], bands: [] });
+  expect(flowOf([], wideLimits)).toEqual({ columns: [], bands: [] });
 });
 
 test("boxes of a column do not overlap, and ribbons fill their boxes", () => {
-  const flow = flowOf(linksOf({ "a b c": 50, "a c b": 40, "a d": 9, "a e c": 1 }), wide);
-  const { boxes, ribbons, height } = placed(flow, 400, 24, 8);
+  const flow = flowOf(linksOf({ "a b c": 50, "a c b": 40, "a d": 9, "a e c": 1 }), wideLimits);
+  const { boxes, ribbons, height } = layOutFlow(flow, 400, 24, 8);
   for (const { column, node, y, height: own, room } of boxes) {
     expect(y + room).toBeLessThanOrEqual(height);
     const next = boxes.find((other) => other.column === column && other.y > y);
@@ -77,19 +80,19 @@ test("entries that wait in a stage are in progress, not ended", () => {
     [2, "paid", "__END__", 5],
   ];
   const limits = { columns: 9, rows: 9, share: 0 };
-  expect(flowOf(withOpen(links, [[1, "cart", END, 3]]), limits).columns.slice(1)).toEqual([
+  expect(flowOf(splitOpenPaths(links, [[1, "cart", END, 3]]), limits).columns.slice(1)).toEqual([
     [
       { name: "paid", count: 5 },
-      { name: OPEN, count: 3 },
+      { name: IN_PROGRESS, count: 3 },
     ],
     [
-      { name: OVER, count: 5 },
-      { name: OPEN, count: 3 },
+      { name: ENDED, count: 5 },
+      { name: IN_PROGRESS, count: 3 },
     ],
   ]);
-  expect(withOpen(links, [[1, "cart", END, 2]]).slice(1, 3)).toEqual([
+  expect(splitOpenPaths(links, [[1, "cart", END, 2]]).slice(1, 3)).toEqual([
     [1, "cart", END, 1],
-    [1, "cart", OPEN, 2],
+    [1, "cart", IN_PROGRESS, 2],
   ]);
-  expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: OVER, count: 8 }]);
+  expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: ENDED, count: 8 }]);
 });

@@ -4,16 +4,17 @@ import type { Link } from "../../api/path-reports";
 import { END, START } from "./names";
 
 /**
- * Pseudo-activities: `OTHER` groups rare activities, and `OVER` holds paths that have ended (or, backwards, not begun).
+ * Pseudo-activities: `OTHER` groups rare activities, and `ENDED` holds paths that have ended (or, backwards, not
+ * begun).
  */
 export const OTHER = "\nother";
-export const OVER = "\nover";
+export const ENDED = "\nover";
 /** Paths that have not ended yet. Like ended paths, they stay until the last column. */
-export const OPEN = "\nopen";
+export const IN_PROGRESS = "\nopen";
 
-const resting = [OPEN, OVER];
-const isResting = (name: string) => resting.includes(name);
-export const isActivity = (name: string) => name !== OTHER && !isResting(name);
+const terminalNodes = [IN_PROGRESS, ENDED];
+const isTerminalNode = (name: string) => terminalNodes.includes(name);
+export const isActivity = (name: string) => name !== OTHER && !isTerminalNode(name);
 
 export interface FlowNode {
   name: string;
@@ -42,7 +43,7 @@ interface Limits {
   share: number;
 }
 
-const add = (counts: Map<string, number>, name: string, count: number) =>
+const addCount = (counts: Map<string, number>, name: string, count: number) =>
   counts.set(name, (counts.get(name) ?? 0) + count);
 
 /** Counts the customers at each activity in each column. The first column is counted from its outgoing links. */
@@ -50,35 +51,38 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
   const counts = Array.from({ length: columns }, () => new Map<string, number>());
   for (const [step, from, to, count] of links) {
     const [before, after] = [counts[step - 1], counts[step]];
-    if (before && step === 1) add(before, from, count);
-    if (after) add(after, to === END || to === START ? OVER : to, count);
+    if (before && step === 1) addCount(before, from, count);
+    if (after) addCount(after, to === END || to === START ? ENDED : to, count);
   }
   // Carry paths that have no further step into each later column.
   for (const [at, own] of counts.entries()) {
-    for (const name of resting) {
+    for (const name of terminalNodes) {
       const before = counts[at - 1]?.get(name) ?? 0;
-      if (before > 0) add(own, name, before);
+      if (before > 0) addCount(own, name, before);
     }
   }
   return counts;
 }
 
 /** The activities of a column to group as `OTHER`. A single rare activity is not grouped. */
-function gathered(counts: ReadonlyMap<string, number>, { rows, share }: Limits): Set<string> {
+function rareActivities(counts: ReadonlyMap<string, number>, { rows, share }: Limits): Set<string> {
   const all = [...counts.values()].reduce((sum, count) => sum + count, 0);
-  const sorted = [...counts].filter(([name]) => !isResting(name)).toSorted(([, a], [, b]) => b - a);
+  const sorted = [...counts].filter(([name]) => !isTerminalNode(name)).toSorted(([, a], [, b]) => b - a);
   const small = sorted.filter(([, count], at) => at >= rows || count < share * all).map(([name]) => name);
   return new Set(small.length > 1 ? small : []);
 }
 
-/** Splits each link to the end of a path into those who have ended and those who are `open`, which leads to `OPEN`. */
-export function withOpen(links: readonly Link[], open: readonly Link[]): Link[] {
+/**
+ * Splits each link to the end of a path into those who have ended and those who are `open`, which leads to
+ * `IN_PROGRESS`.
+ */
+export function splitOpenPaths(links: readonly Link[], open: readonly Link[]): Link[] {
   const counts = new Map(open.map(([step, from, , count]) => [`${step} ${from}`, count]));
   return links.flatMap(([step, from, to, count]) => {
     const waiting = (to === END && counts.get(`${step} ${from}`)) || 0;
     const parts: Link[] = [
       [step, from, to, count - waiting],
-      [step, from, OPEN, waiting],
+      [step, from, IN_PROGRESS, waiting],
     ];
     return parts.filter((part) => part[3] > 0);
   });
@@ -88,11 +92,11 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
   const known = links.reduce((most, [step]) => Math.max(most, step + 1), 0);
   const counts = countsOf(links, Math.min(limits.columns, known));
   // Drop the columns after the first one in which no path has a step left.
-  const last = counts.findIndex((own) => [...own.keys()].every(isResting));
+  const last = counts.findIndex((own) => [...own.keys()].every(isTerminalNode));
   if (last >= 0) counts.length = last + 1;
-  const others = counts.map((own) => gathered(own, limits));
+  const others = counts.map((own) => rareActivities(own, limits));
   const nameIn = (column: number, name: string) =>
-    name === END || name === START ? OVER : others[column]?.has(name) ? OTHER : name;
+    name === END || name === START ? ENDED : others[column]?.has(name) ? OTHER : name;
 
   const bands = new Map<string, Band>();
   const band = (column: number, from: string, to: string, count: number) => {
@@ -105,7 +109,7 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
     if (step < counts.length) band(step - 1, nameIn(step - 1, from), nameIn(step, to), count);
   }
   for (let column = 0; column + 1 < counts.length; column += 1) {
-    for (const name of resting) {
+    for (const name of terminalNodes) {
       const count = counts[column]?.get(name) ?? 0;
       if (count > 0) band(column, name, name, count);
     }
@@ -121,13 +125,13 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
     }
     return [...nodes.values()];
   });
-  return { columns: sorted(columns, [...bands.values()]), bands: [...bands.values()] };
+  return { columns: sortColumns(columns, [...bands.values()]), bands: [...bands.values()] };
 }
 
-const end = (name: string) => (name === OPEN ? 3 : name === OVER ? 2 : name === OTHER ? 1 : 0);
+const pseudoActivityRank = (name: string) => (name === IN_PROGRESS ? 3 : name === ENDED ? 2 : name === OTHER ? 1 : 0);
 
 /** Orders each column by the position of its sources, so that few bands cross. Pseudo-activities go last. */
-function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
+function sortColumns(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
   const done: FlowNode[][] = [];
   for (const [at, nodes] of columns.entries()) {
     const before = new Map(done[at - 1]?.map(({ name }, index) => [name, index]));
@@ -138,7 +142,10 @@ function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
     const places = new Map(nodes.map((node) => [node, at === 0 ? 0 : place(node)]));
     done.push(
       nodes.toSorted(
-        (a, b) => end(a.name) - end(b.name) || (places.get(a) ?? 0) - (places.get(b) ?? 0) || b.count - a.count,
+        (a, b) =>
+          pseudoActivityRank(a.name) - pseudoActivityRank(b.name) ||
+          (places.get(a) ?? 0) - (places.get(b) ?? 0) ||
+          b.count - a.count,
       ),
     );
   }
@@ -162,7 +169,7 @@ export interface Ribbon extends Band {
 }
 
 /** Positions the nodes and bands, scaled so that all customers together are `tall` pixels high. */
-export function placed({ columns, bands }: Flow, tall: number, least: number, gap: number) {
+export function layOutFlow({ columns, bands }: Flow, tall: number, least: number, gap: number) {
   const all = columns[0]?.reduce((sum, { count }) => sum + count, 0) ?? 0;
   const scale = all === 0 ? 0 : tall / all;
   const boxes: Box[] = [];

@@ -1,7 +1,7 @@
 // Splits a map into flows: groups of activities that the same customers go through, such as buying or onboarding.
-import { partsOf } from "../../components/drawing/network-packing";
-import { ENROLLED } from "../../format/notices";
-import type { Log, Ranked } from "./choose";
+import { connectedParts } from "../../components/drawing/network-packing";
+import { ENROLLED_SIGNAL } from "../../format/notices";
+import type { Log, RankedLog } from "./choose";
 
 /** The value of `flow` in the URL that shows all flows together. */
 export const ALL_FLOWS = "*";
@@ -18,27 +18,31 @@ export interface Flow {
 }
 
 /** Finds the signal type of an activity that is named by the type's title. */
-type TypeOf = (title: string) => string | undefined;
+type SignalTypeLookup = (title: string) => string | undefined;
 
 /**
  * Enrolments and emails reach customers whatever they were doing, so they start flows of their own. An email that mostly
  * follows one activity, such as a confirmation, is a step of that flow.
  */
-function interrupts({ from, to, cases }: Log["dfg"][number], { activities }: Log, typeOf?: TypeOf): boolean {
+function isInterruption(
+  { from, to, cases }: Log["dfg"][number],
+  { activities }: Log,
+  typeOf?: SignalTypeLookup,
+): boolean {
   const [source, target] = [typeOf?.(from) ?? from, typeOf?.(to) ?? to];
   const startsEmail = target.startsWith("email.") && !source.startsWith("email.");
-  return target === ENROLLED || (startsEmail && cases <= (activities[to]?.cases ?? 0) / 2);
+  return target === ENROLLED_SIGNAL || (startsEmail && cases <= (activities[to]?.cases ?? 0) / 2);
 }
 
 /**
  * The flows, with the most events first. A few customers cross between almost any two flows, so an arrow alone does not
  * join them: each activity belongs with the one from which it is usually reached.
  */
-export function flowsOf({ log, activities: nodes, before }: Ranked, typeOf?: TypeOf): Flow[] {
-  const steps = log.dfg.filter((arrow) => !interrupts(arrow, log, typeOf));
+export function flowsOf({ log, activities: nodes, before }: RankedLog, typeOf?: SignalTypeLookup): Flow[] {
+  const steps = log.dfg.filter((arrow) => !isInterruption(arrow, log, typeOf));
   const usual = steps.filter(({ from, to }) => before.get(to) === from).map(({ from, to }) => [from, to] as const);
   const groupSize = new Map<string, number>();
-  for (const group of partsOf({ nodes, arrows: usual })) {
+  for (const group of connectedParts({ nodes, arrows: usual })) {
     const size = Math.max(...group.map((name) => log.activities[name]?.cases ?? 0));
     for (const name of group) groupSize.set(name, size);
   }
@@ -48,7 +52,7 @@ export function flowsOf({ log, activities: nodes, before }: Ranked, typeOf?: Typ
     )
     .map(({ from, to }) => [from, to] as const);
   const starts = new Map(Object.entries(log.start_activities));
-  return partsOf({ nodes, arrows: [...usual, ...busy] })
+  return connectedParts({ nodes, arrows: [...usual, ...busy] })
     .filter((part) => part.length > 1)
     .map((part) => nodes.filter((name) => part.includes(name)))
     .map((activities) => ({
@@ -60,7 +64,7 @@ export function flowsOf({ log, activities: nodes, before }: Ranked, typeOf?: Typ
 }
 
 /** Narrows the ranking to a flow's activities, and the paths to those that start in it. */
-export function within(ranked: Ranked, flow: Flow): Ranked {
+export function narrowToFlow(ranked: RankedLog, flow: Flow): RankedLog {
   const { log } = ranked;
   const own = new Set(flow.activities);
   const cases = Object.entries(log.start_activities).reduce((sum, [name, n]) => sum + (own.has(name) ? n : 0), 0);

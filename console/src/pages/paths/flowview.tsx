@@ -1,36 +1,46 @@
 // The flow: where customers are after each step, from the beginning, after an activity or before one.
 import { type CSSProperties, useMemo, useRef, useState } from "react";
-import { Link as Way, type WorkspaceRoute } from "../../routing";
-import { Check, Choice, type Column, Panel, Picker, Shown, Table } from "../../components";
+import { Link as RouteLink, type WorkspaceRoute } from "../../routing";
+import { Checkbox, ChoiceGroup, type Column, Panel, Picker, ReadResult, Table } from "../../components";
 import { usePane } from "../../components/drawing/pane";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import type { Link } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
-import { customersBehind } from "./behind";
-import { type Box, type Flow, flowOf, isActivity, OPEN, OVER, placed, type Ribbon, withOpen } from "./flow";
-import { END, type Names, portion, START } from "./names";
+import { customersRoute } from "./behind";
+import {
+  type Box,
+  type Flow,
+  flowOf,
+  isActivity,
+  IN_PROGRESS,
+  ENDED,
+  layOutFlow,
+  type Ribbon,
+  splitOpenPaths,
+} from "./flow";
+import { END, type ActivityNames, formatShare, START } from "./names";
 import own from "./flow.module.css";
 import style from "./paths.module.css";
 import { Step } from "./steps";
 import type { ViewProps } from "./view";
 
-const COLUMN = 148;
-const TALL = 440;
-const HEAD = 28;
+const COLUMN_WIDTH = 148;
+const FLOW_HEIGHT = 440;
+const HEADER_HEIGHT = 28;
 /** The heights of a one-line label, and of a name above its count. */
-const ROOM = 24;
-const TWO_LINES = 34;
-const BAR = 8;
+const ONE_LINE_HEIGHT = 24;
+const TWO_LINE_HEIGHT = 34;
+const BAR_WIDTH = 8;
 
-function ribbon({ y0, y1, height }: Ribbon, x0: number, x1: number): string {
+function ribbonPath({ y0, y1, height }: Ribbon, x0: number, x1: number): string {
   const middle = (x0 + x1) / 2;
-  const [a, b] = [y0 + HEAD, y1 + HEAD];
+  const [a, b] = [y0 + HEADER_HEIGHT, y1 + HEADER_HEIGHT];
   return `M${x0} ${a}C${middle} ${a} ${middle} ${b} ${x1} ${b}v${height}C${middle} ${b + height} ${middle} ${a + height} ${x0} ${a + height}z`;
 }
 
 interface DrawingProps {
   flow: Flow;
-  names: Names;
+  names: ActivityNames;
   /** Paths are traced backwards, so the first column is on the right. */
   back: boolean;
   anchored: boolean;
@@ -38,21 +48,21 @@ interface DrawingProps {
   follow: (name: string) => void;
 }
 
-function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProps) {
+function FlowDiagram({ flow, names, back, anchored, width, follow }: DrawingProps) {
   const [near, setNear] = useState<Box>();
-  const { boxes, ribbons, height } = placed(flow, TALL, ROOM, 8);
+  const { boxes, ribbons, height } = layOutFlow(flow, FLOW_HEIGHT, ONE_LINE_HEIGHT, 8);
   const count = flow.columns.length;
   const step = width / count;
   const x = (column: number) => (back ? count - 1 - column : column) * step;
   const all = flow.columns[0]?.reduce((sum, node) => sum + node.count, 0) ?? 0;
   const colour = (name: string) =>
-    isActivity(name) ? names.colour(name) : name === OPEN ? "var(--in-progress)" : "var(--control)";
+    isActivity(name) ? names.colour(name) : name === IN_PROGRESS ? "var(--in-progress)" : "var(--control)";
   const isNear = ({ column, from, to }: Ribbon) =>
     (near?.column === column && near.node.name === from) || (near?.column === column + 1 && near.node.name === to);
   const head = (column: number) =>
     !anchored ? `Step ${column + 1}` : column === 0 ? "first time" : `${column} ${back ? "before" : "after"}`;
   return (
-    <div className={own.flow} style={{ height: height + HEAD }} data-near={near !== undefined}>
+    <div className={own.flow} style={{ height: height + HEADER_HEIGHT }} data-near={near !== undefined}>
       <svg aria-hidden="true">
         {ribbons.map((one) => {
           const [left, right] = back ? [x(one.column + 1), x(one.column)] : [x(one.column), x(one.column + 1)];
@@ -63,10 +73,10 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
               className={isNear(one) ? own.lit : undefined}
               style={
                 {
-                  "--own": colour(!back && (one.to === OPEN || names.outcome(one.to)) ? one.to : one.from),
+                  "--own": colour(!back && (one.to === IN_PROGRESS || names.outcome(one.to)) ? one.to : one.from),
                 } as CSSProperties
               }
-              d={ribbon(turned, left + BAR, right)}
+              d={ribbonPath(turned, left + BAR_WIDTH, right)}
             />
           );
         })}
@@ -81,15 +91,15 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
       {boxes.map((box) => {
         const { node, column, y, room } = box;
         const activity = isActivity(node.name);
-        const fixed: Record<string, string> = { [OPEN]: "In progress", [OVER]: back ? "Not started" : "Ended" };
+        const fixed: Record<string, string> = { [IN_PROGRESS]: "In progress", [ENDED]: back ? "Not started" : "Ended" };
         const title = activity ? names.title(node.name) : (fixed[node.name] ?? `${node.of?.length ?? 0} others`);
         const props = {
           className: own.box,
-          "data-line": room < TWO_LINES,
-          title: `${node.of?.map(names.title).join(", ") ?? title}: ${number(node.count)}, ${portion(node.count, all)}`,
+          "data-line": room < TWO_LINE_HEIGHT,
+          title: `${node.of?.map(names.title).join(", ") ?? title}: ${formatNumber(node.count)}, ${formatShare(node.count, all)}`,
           style: {
             left: x(column),
-            top: y + HEAD,
+            top: y + HEADER_HEIGHT,
             width: step - 4,
             height: room,
             "--own": colour(node.name),
@@ -101,7 +111,9 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
             <>
               <b>{title}</b>
               <span>
-                {room < TWO_LINES ? number(node.count) : `${number(node.count)} · ${portion(node.count, all)}`}
+                {room < TWO_LINE_HEIGHT
+                  ? formatNumber(node.count)
+                  : `${formatNumber(node.count)} · ${formatShare(node.count, all)}`}
               </span>
             </>
           ),
@@ -123,27 +135,27 @@ function FlowTable({
   behind,
 }: {
   links: readonly Link[];
-  names: Names;
+  names: ActivityNames;
   behind: (link: Link) => WorkspaceRoute;
 }) {
   const name = (one: string) =>
     one === END ? "path ends" : one === START ? "path starts" : <Step name={one} names={names} />;
   const columns: Column<Link>[] = [
-    { key: "step", title: "Step", number: true, render: ([step]) => number(step) },
+    { key: "step", title: "Step", number: true, render: ([step]) => formatNumber(step) },
     { key: "from", title: "From", main: true, render: ([, from]) => name(from) },
     {
       key: "to",
       title: "To",
-      render: ([, , to]) => (to === OPEN ? "in progress" : name(to)),
+      render: ([, , to]) => (to === IN_PROGRESS ? "in progress" : name(to)),
     },
     {
       key: "customers",
       title: names.unit,
       number: true,
       render: (link) => (
-        <Way to={behind(link)} title="View customers">
-          {number(link[3])}
-        </Way>
+        <RouteLink to={behind(link)} title="View customers">
+          {formatNumber(link[3])}
+        </RouteLink>
       ),
     },
   ];
@@ -170,16 +182,19 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
   const links = useMemo(() => {
     const answer = read.data?.reports[report];
     const open = report === "paths_to" ? [] : (read.data?.reports.in_progress[report] ?? []);
-    return answer && withOpen("links" in answer ? answer.links : answer, open);
+    return answer && splitOpenPaths("links" in answer ? answer.links : answer, open);
   }, [read.data, report]);
   const flow = useMemo(() => {
-    const columns = Math.max(3, Math.floor(width / COLUMN));
+    const columns = Math.max(3, Math.floor(width / COLUMN_WIDTH));
     return links && flowOf(links, { columns, rows: 7, share: 0.02 });
   }, [links, width]);
   const behind = ([step, a, b]: Link) => {
-    const isSplit = b === OPEN || (b === END && Boolean(read.data?.reports.in_progress.cases));
-    const link = [step, a, b === OPEN ? END : b] as const;
-    return customersBehind(place, { flow: { report, anchor: to ?? from, link }, ...(isSplit && { open: b === OPEN }) });
+    const isSplit = b === IN_PROGRESS || (b === END && Boolean(read.data?.reports.in_progress.cases));
+    const link = [step, a, b === IN_PROGRESS ? END : b] as const;
+    return customersRoute(place, {
+      flow: { report, anchor: to ?? from, link },
+      ...(isSplit && { open: b === IN_PROGRESS }),
+    });
   };
   const follow = (value: string) => {
     const [way, ...name] = value.split(" ");
@@ -208,14 +223,14 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
             choose={follow}
           />
           {from === undefined && to === undefined && (
-            <Check
+            <Checkbox
               label="Show repeats separately"
               checked={repeats}
               onChange={(event) => change({ repeats: event.target.checked || undefined })}
             />
           )}
         </div>
-        <Choice
+        <ChoiceGroup
           label="Show as"
           value={as}
           options={[
@@ -227,14 +242,14 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
       </div>
       <div ref={frame} className={as === "drawing" ? own.drawn : undefined}>
         <Panel flush>
-          <Shown read={read}>
+          <ReadResult read={read}>
             {() =>
               as === "table" ? (
                 <FlowTable links={links ?? []} names={names} behind={behind} />
               ) : (
                 flow &&
                 width > 0 && (
-                  <FlowDrawing
+                  <FlowDiagram
                     flow={flow}
                     names={names}
                     back={to !== undefined}
@@ -245,7 +260,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
                 )
               )
             }
-          </Shown>
+          </ReadResult>
         </Panel>
       </div>
       <p className={style.note}>

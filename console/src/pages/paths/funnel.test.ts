@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { type Log, rank } from "./choose";
-import { moved, suggested } from "./funnel";
+import { type Log, rankActivities } from "./choose";
+import { moveStep, suggestSteps } from "./funnel";
 
-test("a funnel begins with the steps of a frequent path at which customers are lost", () => {
+test("the suggested funnel uses the steps of a frequent path at which customers drop off", () => {
   const path = ["seen", "looked", "ordered", "packed", "paid"];
   const cases = [100, 99, 60, 59, 30];
   const log: Log = {
@@ -30,12 +30,12 @@ test("a funnel begins with the steps of a frequent path at which customers are l
       sha256: "",
     },
   };
-  expect(suggested(rank(log))).toEqual(["seen", "ordered", "paid"]);
+  expect(suggestSteps(rankActivities(log))).toEqual(["seen", "ordered", "paid"]);
   for (const variant of log.variants.top) variant.path = ["seen"];
-  expect(suggested(rank(log))).toEqual(["seen", "looked"]);
+  expect(suggestSteps(rankActivities(log))).toEqual(["seen", "looked"]);
 });
 
-test("a step is moved among the others", () => {
-  expect(moved(["a", "b", "c"], 0, 1)).toEqual(["b", "a", "c"]);
-  expect(moved(["a", "b", "c"], 2, 1)).toEqual(["a", "c", "b"]);
+test("a funnel step can be moved to another position", () => {
+  expect(moveStep(["a", "b", "c"], 0, 1)).toEqual(["b", "a", "c"]);
+  expect(moveStep(["a", "b", "c"], 2, 1)).toEqual(["a", "c", "b"]);
 });

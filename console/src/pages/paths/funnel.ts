@@ -1,10 +1,10 @@
 // Suggests and reorders the steps of a funnel.
-import type { Ranked } from "./choose";
+import type { RankedLog } from "./choose";
 
-const MOST = 5;
+const MAX_SUGGESTED_STEPS = 5;
 
 /** Suggests initial steps from the longest frequent path: its first and last, and those at which customers drop off. */
-export function suggested({ log }: Ranked): string[] {
+export function suggestSteps({ log }: RankedLog): string[] {
   const enough = log.summary.cases / 20;
   const path = log.variants.top
     .filter(({ count }, at) => at === 0 || count >= enough)
@@ -21,10 +21,10 @@ export function suggested({ log }: Ranked): string[] {
     .filter((name) => !steps.includes(name))
     .toSorted((a, b) => cases(b) - cases(a));
   if (steps.length < 2) return [...steps, ...others, ...steps].slice(0, 2);
-  return steps.length > MOST ? [...steps.slice(0, MOST - 1), ...steps.slice(-1)] : steps;
+  return steps.length > MAX_SUGGESTED_STEPS ? [...steps.slice(0, MAX_SUGGESTED_STEPS - 1), ...steps.slice(-1)] : steps;
 }
 
-export function moved<T>(steps: readonly T[], from: number, to: number): T[] {
+export function moveStep<T>(steps: readonly T[], from: number, to: number): T[] {
   const others = steps.filter((_, at) => at !== from);
   return [...others.slice(0, to), ...steps.slice(from, from + 1), ...others.slice(to)];
 }

@@ -5,20 +5,20 @@ import { propertiesOf } from "./analytics/cards";
 import { FunnelFields } from "./analytics/funnel-fields";
 import { AddButton, PlaceCard } from "./analytics/place-card";
 import { cardOf } from "./analytics/places";
-import { declaring, useProperties } from "./analytics/properties";
-import { suggested } from "./funnel";
+import { withRequiredVariables, useProperties } from "./analytics/properties";
+import { suggestSteps } from "./funnel";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
 
 export function FunnelView({ place: route, ranked, names, change }: ViewProps) {
   const mode = route.mode ?? (route.step || route.within ? "window" : "loose");
-  const place = { ...route, mode, step: route.step ?? suggested(ranked) };
+  const place = { ...route, mode, step: route.step ?? suggestSteps(ranked) };
   const { workspace } = place;
   const card = cardOf("Funnel", place);
   const known = { workspace, activities: ranked.activities, names, properties: useProperties(workspace, [card]) };
   const edit = (next: Partial<Card>) => {
     const { steps, window, step_windows, strict, by, split, split_at } = { ...card, ...next };
-    const variables = declaring(card, propertiesOf(next), known.properties);
+    const variables = withRequiredVariables(card, propertiesOf(next), known.properties);
     const funnel = JSON.stringify({ steps, window, step_windows, strict, by, split, split_at, variables });
     change({ funnel, step: undefined, within: undefined, mode: undefined });
   };

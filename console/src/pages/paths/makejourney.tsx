@@ -1,14 +1,14 @@
 // Drafts a journey from paths, and previews its effect on the customers who took them.
 import { useState } from "react";
-import { go } from "../../routing";
-import { Decision, Shown, TextField } from "../../components";
+import { navigate } from "../../routing";
+import { ConfirmDialog, ReadResult, TextField } from "../../components";
 import { myName } from "../../format/me";
-import { many, number } from "../../format/numbers";
-import { Failed, refusal } from "../../format/api-error";
-import { change, Journeys, useRead } from "../../api";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { callWrite, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
-import { portion } from "./names";
+import { formatShare } from "./names";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
 
@@ -30,7 +30,7 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
     const draft = read.data?.text ?? "";
     const zone = /^zone:/m.test(draft) ? undefined : await zoneForNewJourney(workspace);
     const text = draft.replace(/^journey: .*$/m, `journey: ${name}${zone ? `\nzone: ${zone}` : ""}`);
-    const { saved } = await change(Journeys.method.putDraft, {
+    const { saved } = await callWrite(Journeys.method.putDraft, {
       workspace,
       journey: name,
       text,
@@ -38,12 +38,14 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
       actor: myName(),
     });
     if (!saved) {
-      throw new Failed(refusal("A draft with this ID already exists", "Choose another ID, or delete that draft."));
+      throw new OperationError(
+        localRefusal("A draft with this ID already exists", "Choose another ID, or delete that draft."),
+      );
     }
-    go({ page: "builder", workspace, name });
+    navigate({ page: "builder", workspace, name });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Create a journey from these paths"
       verb="Open draft"
       ready={read.data !== undefined}
@@ -52,26 +54,27 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
       act={act}
       done="Draft saved"
     >
-      <Shown read={read} lines={3}>
+      <ReadResult read={read} lines={3}>
         {({ paths: followed, customers, allCustomers, proof }) => (
           <>
             <p>
-              The journey covers {many(followed, "path")} taken by {many(Number(customers), "customer")} (
-              {portion(Number(customers), Number(allCustomers))}).
+              The journey covers {pluralise(followed, "path")} taken by {pluralise(Number(customers), "customer")} (
+              {formatShare(Number(customers), Number(allCustomers))}).
               {place.audience !== undefined && " These numbers include customers outside the audience."}
             </p>
             {proof && (
               <p>
                 <b>
-                  {number(proof.same)} of {number(proof.customers)}
+                  {formatNumber(proof.same)} of {formatNumber(proof.customers)}
                 </b>{" "}
                 take the same route when their signals are replayed
-                {proof.stopped > 0n && `; ${number(proof.stopped)} time out because they waited longer than most`}.
+                {proof.stopped > 0n && `; ${formatNumber(proof.stopped)} time out because they waited longer than most`}
+                .
               </p>
             )}
           </>
         )}
-      </Shown>
+      </ReadResult>
       <TextField
         data-first
         label="Journey ID"
@@ -82,6 +85,6 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
         onChange={({ target }) => setName(target.value)}
       />
       <p className={style.note}>No one enters the journey until you publish it.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

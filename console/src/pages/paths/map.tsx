@@ -1,21 +1,21 @@
 // The map: which activity follows which, how often, and how long it takes.
 import { useMemo, useState } from "react";
-import { Choice, Panel, Picker } from "../../components";
+import { ChoiceGroup, Panel, Picker } from "../../components";
 import { FullHeight } from "../../components/drawing/full-height";
 import type { Pane } from "../../components/drawing/layout";
 import { Network } from "../../components/drawing/network";
 import { useFittingSize } from "../../components/drawing/network-fit";
 import { shapeOf } from "../../components/drawing/network-layout";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { choose, type Ranked } from "./choose";
+import { chooseMapContents, type RankedLog } from "./choose";
 import { Details } from "./details";
 import { ArrowTable } from "./arrowtable";
 import { FlowList } from "./flow-list";
-import { ALL_FLOWS, type Flow, flowsOf, within } from "./flows";
-import { figureOf, measures, valueOf, weightsOf } from "./measures";
-import { pathOf } from "./names";
+import { ALL_FLOWS, type Flow, flowsOf, narrowToFlow } from "./flows";
+import { formatMeasure, measures, valueOf, weightsOf } from "./measures";
+import { findVariant } from "./names";
 import style from "./paths.module.css";
 import { Sliders } from "./sliders";
 import type { ViewProps } from "./view";
@@ -27,14 +27,14 @@ const MAX_ACTIVITIES = 14;
 const MIN_SHARE = 0.02;
 
 /** The maps to try, from the least detailed to the most. */
-function candidatesOf(ranked: Ranked) {
+function candidateMaps(ranked: RankedLog) {
   const { log } = ranked;
   const common = ranked.activities.findLastIndex(
     (name) => (log.activities[name]?.cases ?? 0) >= MIN_SHARE * log.summary.cases,
   );
   const most = Math.max(MIN_ACTIVITIES, Math.min(MAX_ACTIVITIES, common + 1));
   return Array.from({ length: most - MIN_ACTIVITIES + 1 }, (_, at) => {
-    const { activities, arrows } = choose(ranked, { points: MIN_ACTIVITIES + at });
+    const { activities, arrows } = chooseMapContents(ranked, { points: MIN_ACTIVITIES + at });
     return shapeOf(activities, arrows);
   });
 }
@@ -50,7 +50,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const { measure = "times", as = "drawing", points, arrows, at, next } = place;
   const { log } = ranked;
   const sorted = (all: readonly Edge[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
-  const variant = pathOf(log.variants.top, place.path);
+  const variant = findVariant(log.variants.top, place.path);
   const { typeOf } = useSignalTitles(place.workspace);
   // A flow with every activity leaves nothing to choose.
   const flows = useMemo(
@@ -58,18 +58,18 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
     [ranked, typeOf],
   );
   const flow = currentFlow(flows, place, variant?.path[0] ?? at);
-  const scope = useMemo(() => (flow ? within(ranked, flow) : ranked), [ranked, flow]);
+  const scope = useMemo(() => (flow ? narrowToFlow(ranked, flow) : ranked), [ranked, flow]);
   // Changes record the flow, so that selecting something does not switch to another.
   const change: ViewProps["change"] = (to, replace) => navigate({ flow: flow?.start ?? place.flow, ...to }, replace);
 
   const [pane, setPane] = useState<Pane>();
   const automatic = points === undefined && as === "drawing";
-  const candidates = useMemo(() => (automatic ? candidatesOf(scope) : []), [automatic, scope]);
+  const candidates = useMemo(() => (automatic ? candidateMaps(scope) : []), [automatic, scope]);
   const fit = useFittingSize(candidates, pane);
   const size = (automatic ? fit.size : points) ?? MAX_ACTIVITIES;
   const shown = useMemo(() => {
     const also = variant?.path ?? [at, next].filter((name) => name !== undefined);
-    return choose(scope, { points: size, arrows, also });
+    return chooseMapContents(scope, { points: size, arrows, also });
   }, [scope, size, arrows, variant, at, next]);
   const chosen = at === undefined ? undefined : { at, ...(next !== undefined && { next }) };
   const select = (now: { at: string; next?: string } | undefined) =>
@@ -81,19 +81,19 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
       from: arrow.from,
       to: arrow.to,
       weight: weights[index] ?? 0,
-      figure: figureOf(arrow, measure),
+      figure: formatMeasure(arrow, measure),
     }));
   }, [shown, measure]);
   const nodes = useMemo(
     () =>
       shown.activities.map((name) => {
         const { cases = 0, events = 0 } = log.activities[name] ?? {};
-        const count = (value: number | undefined) => (value ? number(value) : undefined);
+        const count = (value: number | undefined) => (value ? formatNumber(value) : undefined);
         return {
           name,
           title: names.title(name),
           colour: names.colour(name),
-          figure: number(measure === "times" ? events : cases),
+          figure: formatNumber(measure === "times" ? events : cases),
           begins: count(log.start_activities[name]),
           ends: count(log.end_activities[name]),
         };
@@ -135,7 +135,7 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
         <Panel
           title="Display"
           beside={
-            <Choice
+            <ChoiceGroup
               label="Show as"
               value={as}
               options={[

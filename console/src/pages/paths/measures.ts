@@ -1,8 +1,8 @@
 // The metrics that can label the map's arrows.
 import type { PathMeasure } from "../../routing";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
-import { short } from "./names";
+import { formatShortDuration } from "./names";
 
 export const measures: readonly (readonly [PathMeasure, string])[] = [
   ["times", "Event count"],
@@ -18,8 +18,8 @@ export function valueOf(arrow: Edge, measure: PathMeasure): number {
   return arrow[measure] ?? 0;
 }
 
-export const figureOf = (arrow: Edge, measure: PathMeasure): string =>
-  (measure === "times" || measure === "customers" ? number : short)(valueOf(arrow, measure));
+export const formatMeasure = (arrow: Edge, measure: PathMeasure): string =>
+  (measure === "times" || measure === "customers" ? formatNumber : formatShortDuration)(valueOf(arrow, measure));
 
 /** Arrow weights from 0 to 1. The square root keeps small values distinguishable. */
 export function weightsOf(arrows: readonly Edge[], measure: PathMeasure): number[] {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { namesOf, repeated, short, shortName } from "./names";
+import { activityNames, collapseRepeats, formatShortDuration, shortName } from "./names";
 
-test("titles leave out what all names begin with, and no more", () => {
-  const titles = (...names: string[]) => names.map(namesOf(names).title);
+test("titles omit only the prefix that all activity names share", () => {
+  const titles = (...names: string[]) => names.map(activityNames(names).title);
   expect(titles("bank.A_SENT", "bank.O_SENT")).toEqual(["A_SENT", "O_SENT"]);
   expect(titles("a.b.c", "a.b.d.e", "a.x")).toEqual(["b.c", "b.d.e", "x"]);
   expect(titles("web.signup", "shop.order")).toEqual(["web.signup", "shop.order"]);
@@ -10,27 +10,27 @@ test("titles leave out what all names begin with, and no more", () => {
   expect(titles("web.signup")).toEqual(["web.signup"]);
 });
 
-test("an activity keeps its colour, and neighbours have others", () => {
-  const { colour } = namesOf(["a", "b", "c"]);
+test("an activity has a stable colour that differs from its neighbours'", () => {
+  const { colour } = activityNames(["a", "b", "c"]);
   expect(colour("a")).toBe(colour("a"));
   expect(new Set(["a", "b", "c"].map(colour)).size).toBe(3);
 });
 
-test("the short name of a path is that of its steps", () => {
+test("a path's short name is determined by its steps and their order", () => {
   expect(shortName(["a", "b"])).toBe(shortName(["a", "b"]));
   expect(new Set([["a", "b"], ["b", "a"], ["ab"], ["a", "b", "b"]].map(shortName)).size).toBe(4);
 });
 
-test("repetitions in a row are one step", () => {
-  expect(repeated(["a", "a", "b", "a"])).toEqual([
+test("consecutive repeats collapse into one step with a count", () => {
+  expect(collapseRepeats(["a", "a", "b", "a"])).toEqual([
     { name: "a", times: 2 },
     { name: "b", times: 1 },
     { name: "a", times: 1 },
   ]);
 });
 
-test("times fit at an arrow", () => {
-  expect([0, 0.0002, 0.2417, 46, 100, 5_580, 590_740, 2_862_518_400].map(short)).toEqual([
+test("durations on arrows are formatted in a single unit", () => {
+  expect([0, 0.0002, 0.2417, 46, 100, 5_580, 590_740, 2_862_518_400].map(formatShortDuration)).toEqual([
     "0 s",
     "0 s",
     "242 ms",

@@ -1,6 +1,6 @@
 // The labels and colours of activities, shared by all views.
 import { noticeWords } from "../../format/notices";
-import { decimal, many, percent } from "../../format/numbers";
+import { formatDecimal, pluralise, formatPercent } from "../../format/numbers";
 import type { Variant } from "../../api/path-reports";
 
 /** The server's names for what comes before the first event and after the last. */
@@ -8,13 +8,13 @@ export const START = "__START__";
 export const END = "__END__";
 
 /** The final steps of a journey's paths, by outcome. */
-export interface Ends {
+export interface EndSteps {
   converted: readonly string[];
   /** Ends with any other outcome. */
   lost: readonly string[];
 }
 
-export interface Names {
+export interface ActivityNames {
   /** The prefix that all activity names share and that titles omit, such as "bank.". */
   prefix: string;
   title: (name: string) => string;
@@ -33,18 +33,18 @@ const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
 const stageHues = [262, 70, 310, 215, 285, 95, 335, 235];
 
 /** `activities`: in the order in which colours are given. `stages`: their titles, if they are the stages of a journey. */
-export function namesOf(
+export function activityNames(
   activities: readonly string[],
   stages?: ReadonlyMap<string, string>,
   severalPaths = false,
-  ends?: Ends,
-): Names {
+  ends?: EndSteps,
+): ActivityNames {
   const [first = "", ...others] = activities;
   const parts = first.split(".").slice(0, -1);
   while (parts.length > 0 && !others.every((name) => name.startsWith(`${parts.join(".")}.`))) parts.pop();
   const prefix = parts.length > 0 && others.length > 0 ? `${parts.join(".")}.` : "";
   const at = new Map(activities.map((name, index) => [name, index]));
-  const outcome: Names["outcome"] = (name) =>
+  const outcome: ActivityNames["outcome"] = (name) =>
     ends?.converted.includes(name) ? "converted" : ends?.lost.includes(name) ? "lost" : undefined;
   const palette = stages ? stageHues : hues;
   return {
@@ -53,7 +53,8 @@ export function namesOf(
     title: (name) =>
       stages?.get(name) ?? noticeWords(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
     unit: stages ? "Entries" : severalPaths ? "Paths" : "Customers",
-    count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, severalPaths ? "path" : "customer")),
+    count: (paths) =>
+      stages ? pluralise(paths, "entry", "entries") : pluralise(paths, severalPaths ? "path" : "customer"),
     colour: (name) => {
       if (outcome(name)) return `var(--${outcome(name)})`;
       const index = at.get(name) ?? 0;
@@ -67,8 +68,10 @@ export function namesOf(
 }
 
 /** "5 customers", or "8 paths of 5 customers" if the two differ. */
-export const pathsOf = ({ cases, customers }: { cases: number; customers: number }): string =>
-  cases === customers ? many(cases, "customer") : `${many(cases, "path")} of ${many(customers, "customer")}`;
+export const describePathCount = ({ cases, customers }: { cases: number; customers: number }): string =>
+  cases === customers
+    ? pluralise(cases, "customer")
+    : `${pluralise(cases, "path")} of ${pluralise(customers, "customer")}`;
 
 /** A short, stable hash that identifies a path in URLs. */
 export function shortName(path: readonly string[]): string {
@@ -77,11 +80,11 @@ export function shortName(path: readonly string[]): string {
   return (hash >>> 0).toString(36);
 }
 
-export const pathOf = (variants: readonly Variant[], short: string | undefined): Variant | undefined =>
+export const findVariant = (variants: readonly Variant[], short: string | undefined): Variant | undefined =>
   short === undefined ? undefined : variants.find(({ path }) => shortName(path) === short);
 
 /** Collapses consecutive repeats of a step into one entry with a count. */
-export function repeated(path: readonly string[]): { name: string; times: number }[] {
+export function collapseRepeats(path: readonly string[]): { name: string; times: number }[] {
   const steps: { name: string; times: number }[] = [];
   for (const name of path) {
     const last = steps.at(-1);
@@ -92,8 +95,8 @@ export function repeated(path: readonly string[]): { name: string; times: number
 }
 
 /** Formats a share, showing a tiny non-zero one as "< 1%". */
-export const portion = (part: number, all: number): string =>
-  part > 0 && part < 0.005 * all ? `< ${percent(1, 100)}` : percent(part, all);
+export const formatShare = (part: number, all: number): string =>
+  part > 0 && part < 0.005 * all ? `< ${formatPercent(1, 100)}` : formatPercent(part, all);
 
 const units = [
   ["d", 86_400],
@@ -102,12 +105,12 @@ const units = [
 ] as const;
 
 /** Formats a duration in one unit, so that it fits on an arrow: "5.6 d". */
-export function short(seconds: number): string {
+export function formatShortDuration(seconds: number): string {
   const unit = units.find(([, size]) => seconds >= size * 0.95);
   if (unit) {
     const value = seconds / unit[1];
-    return `${decimal(value >= 100 ? Math.round(value) : value)} ${unit[0]}`;
+    return `${formatDecimal(value >= 100 ? Math.round(value) : value)} ${unit[0]}`;
   }
   const millis = Math.round(seconds * 1000);
-  return millis > 0 && millis < 1000 ? `${millis} ms` : `${decimal(seconds)} s`;
+  return millis > 0 && millis < 1000 ? `${millis} ms` : `${formatDecimal(seconds)} s`;
 }

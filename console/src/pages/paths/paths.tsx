@@ -1,19 +1,30 @@
 // Path Finder: the paths that customers really take.
 import { type ComponentType, lazy, Suspense, useMemo } from "react";
-import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../routing";
-import { Button, buttonClass, Choice, Empty, Explanation, Notice, Page, Panel, Shown, Waiting } from "../../components";
-import { many } from "../../format/numbers";
-import { date, micros, span } from "../../format/times";
-import { type Answered, usePathReports } from "../../api/analytics/paths";
+import { navigate, Link, type PathsRoute, type PathView, type WorkspaceRoute } from "../../routing";
+import {
+  Button,
+  buttonClass,
+  ChoiceGroup,
+  EmptyState,
+  Explanation,
+  Notice,
+  Page,
+  Panel,
+  ReadResult,
+  LoadingSkeleton,
+} from "../../components";
+import { pluralise } from "../../format/numbers";
+import { formatDate, toMicros, formatDuration } from "../../format/times";
+import { type ReportsResult, usePathReports } from "../../api/analytics/paths";
 import { useSignalTitles } from "../../api/signals/signal-titles";
-import { type Log, rank } from "./choose";
+import { type Log, rankActivities } from "./choose";
 import { Conditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";
 import { FlowView } from "./flowview";
 import { MapView } from "./map";
-import { pathsOf } from "./names";
+import { describePathCount } from "./names";
 import style from "./paths.module.css";
-import { Source } from "./source";
+import { SourcePicker } from "./source";
 import { useNames } from "./use-names";
 import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
@@ -26,7 +37,7 @@ const FunnelView = lazy(async () => ({ default: (await import("./funnelview")).F
 const ExploreView = lazy(async () => ({ default: (await import("./analytics/explore")).ExploreView }));
 const Tabs = lazy(async () => ({ default: (await import("./analytics/tabs")).Tabs }));
 
-const base = [
+const baseReports = [
   "summary",
   "totals",
   "warnings",
@@ -50,40 +61,41 @@ const views: readonly (readonly [PathView, string])[] = [
 ];
 
 /** The number of paths to request when rare ones are included. */
-const rare = 5_000;
+const PATH_LIMIT_WITH_RARE = 5_000;
 
 /** Percentages are unreliable below this many customers. */
-const few = 30;
+const MIN_RELIABLE_CUSTOMERS = 30;
 
 function Summary({
   place,
   summary,
   totals,
   throughput,
-}: Answered<(typeof base)[number]>["reports"] & Pick<ViewProps, "place">) {
-  const entries = `${many(totals.cases, "entry", "entries")}, ${many(totals.customers, "customer")}`;
-  const days = [summary.first_event, summary.last_event].map((at) => (at ? date(micros(Date.parse(at))) : ""));
+}: ReportsResult<(typeof baseReports)[number]>["reports"] & Pick<ViewProps, "place">) {
+  const entries = `${pluralise(totals.cases, "entry", "entries")}, ${pluralise(totals.customers, "customer")}`;
+  const days = [summary.first_event, summary.last_event].map((at) => (at ? formatDate(toMicros(Date.parse(at))) : ""));
   const median = throughput.median;
   return (
     <>
-      {place.stages === undefined ? pathsOf(totals) : entries} · {many(summary.events, "event")} ·{" "}
+      {place.stages === undefined ? describePathCount(totals) : entries} · {pluralise(summary.events, "event")} ·{" "}
       {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
-      {median !== undefined && ` · median duration ${span(median)}`} <Explanation />
+      {median !== undefined && ` · median duration ${formatDuration(median)}`} <Explanation />
     </>
   );
 }
 
 /** Notes on the data that the reports leave out. */
-function Missing({ missingShards, dropped, reports }: Answered<"summary" | "totals">) {
+function MissingDataNotes({ missingShards, dropped, reports }: ReportsResult<"summary" | "totals">) {
   const notes = [
     missingShards > 0 && (
       <>
-        Incomplete: {many(missingShards, "shard")} unavailable. See <Link to={{ page: "cluster" }}>Cluster</Link>.
+        Incomplete: {pluralise(missingShards, "shard")} unavailable. See <Link to={{ page: "cluster" }}>Cluster</Link>.
       </>
     ),
-    dropped > 0n && `Excludes ${many(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.`,
-    reports.summary.cases < few &&
-      `Small sample: fewer than ${few} ${reports.totals.cases === reports.totals.customers ? "customers" : "paths"}.`,
+    dropped > 0n &&
+      `Excludes ${pluralise(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.`,
+    reports.summary.cases < MIN_RELIABLE_CUSTOMERS &&
+      `Small sample: fewer than ${MIN_RELIABLE_CUSTOMERS} ${reports.totals.cases === reports.totals.customers ? "customers" : "paths"}.`,
   ].filter((note) => note !== false);
   return notes.map((note, at) => (
     // Notes have no identity other than their position.
@@ -94,10 +106,10 @@ function Missing({ missingShards, dropped, reports }: Answered<"summary" | "tota
   ));
 }
 
-const Nothing = ({ missingShards }: { missingShards: number }) => (
+const NoPaths = ({ missingShards }: { missingShards: number }) => (
   <Panel>
     {missingShards > 0 ? (
-      <Empty
+      <EmptyState
         title="Paths are unavailable"
         action={
           <Link to={{ page: "cluster" }} className={buttonClass({ look: "primary" })}>
@@ -105,10 +117,10 @@ const Nothing = ({ missingShards }: { missingShards: number }) => (
           </Link>
         }
       >
-        {many(missingShards, "shard is", "shards are")} unavailable, and the others have no paths.
-      </Empty>
+        {pluralise(missingShards, "shard is", "shards are")} unavailable, and the others have no paths.
+      </EmptyState>
     ) : (
-      <Empty
+      <EmptyState
         title="No paths yet"
         action={
           <Link to={{ page: "signals" }} className={buttonClass({ look: "primary" })}>
@@ -119,12 +131,12 @@ const Nothing = ({ missingShards }: { missingShards: number }) => (
       >
         Path Finder shows the routes customers take from signal to signal. Send signals that a journey or path
         definition uses, or import past events.
-      </Empty>
+      </EmptyState>
     )}
   </Panel>
 );
 
-const shows: Record<PathView, ComponentType<ViewProps>> = {
+const viewComponents: Record<PathView, ComponentType<ViewProps>> = {
   map: MapView,
   paths: VariantsView,
   flow: FlowView,
@@ -142,13 +154,13 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   const { view = "map" } = place;
   // A funnel applies the dates to its first step, so customers who started earlier count too.
   const whose = view === "funnel" && !place.during ? { ...place, since: undefined, until: undefined } : place;
-  const read = usePathReports(whose, base, place.all ? { variants_top: rare } : {}, { keep: 2 });
+  const read = usePathReports(whose, baseReports, place.all ? { variants_top: PATH_LIMIT_WITH_RARE } : {}, { keep: 2 });
   const log: Log | undefined = read.data?.reports;
-  const ranked = useMemo(() => log && rank(log), [log]);
+  const ranked = useMemo(() => log && rankActivities(log), [log]);
   const totals = read.data?.reports.totals;
   const names = useNames(place, ranked?.activities ?? [], totals?.cases !== totals?.customers);
-  const change = (next: Partial<PathsPlace>, replace = true) => go({ ...place, ...next }, replace);
-  const View = shows[view];
+  const change = (next: Partial<PathsRoute>, replace = true) => navigate({ ...place, ...next }, replace);
+  const View = viewComponents[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
   const narrowed = [
@@ -175,7 +187,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
       <Suspense>{view === "figures" && <Tabs place={place} />}</Suspense>
       <div className={style.bar}>
         {log && !empty && view !== "figures" && (
-          <Choice
+          <ChoiceGroup
             label="View"
             value={view}
             options={views}
@@ -183,7 +195,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
           />
         )}
         <div className={style.controls}>
-          <Source place={place} />
+          <SourcePicker place={place} />
           {((log && !empty) || narrowed) && (
             <Conditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
           )}
@@ -197,11 +209,11 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
             {affects_filter ? "Check the filters" : "Note"}: {message}
           </Notice>
         ))}
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {(data) =>
           empty && narrowed ? (
             <Panel>
-              <Empty
+              <EmptyState
                 title="No matching customers"
                 action={
                   <Button
@@ -228,20 +240,20 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
                 }
               >
                 No path matches all of these filters.
-              </Empty>
+              </EmptyState>
             </Panel>
           ) : empty || !ranked ? (
-            <Nothing {...data} />
+            <NoPaths {...data} />
           ) : (
             <>
-              <Missing {...data} />
-              <Suspense fallback={<Waiting />}>
+              <MissingDataNotes {...data} />
+              <Suspense fallback={<LoadingSkeleton />}>
                 <View place={place} ranked={ranked} names={names} change={change} />
               </Suspense>
             </>
           )
         }
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

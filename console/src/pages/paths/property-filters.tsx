@@ -1,7 +1,7 @@
 // Path Finder's conditions on properties, which are those of a card.
-import { type Where, whereOf } from "../../routing/conditions";
+import { type PropertyConditions, parsePropertyConditions } from "../../routing/conditions";
 import { cardOf } from "./analytics/places";
-import { undeclared, useProperties } from "./analytics/properties";
+import { undeclaredProperties, useProperties } from "./analytics/properties";
 import { AddWhere, WhereRows } from "./analytics/where-fields";
 import type { ViewProps } from "./view";
 
@@ -14,9 +14,9 @@ export default function PropertyFilters({
   const { workspace } = place;
   const card = cardOf("Values", { ...place, view: undefined });
   const where = {
-    known: { workspace, properties: undeclared(useProperties(workspace, [card])) },
-    value: whereOf(place),
-    set: (next?: Where) => change({ where: next && JSON.stringify(next) }),
+    known: { workspace, properties: undeclaredProperties(useProperties(workspace, [card])) },
+    value: parsePropertyConditions(place),
+    set: (next?: PropertyConditions) => change({ where: next && JSON.stringify(next) }),
   };
   return part === "menu" ? <AddWhere inToolbar {...where} /> : <WhereRows card={card} {...where} />;
 }

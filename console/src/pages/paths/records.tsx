@@ -1,13 +1,13 @@
 // The paths behind a number on Home or in Analytics, as a list in Records.
 import { useMemo } from "react";
-import { go, Link, type PathsPlace, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type PathsRoute, type WorkspaceRoute } from "../../routing";
 import { usePathReports } from "../../api/analytics/paths";
 import { buttonClass, Explanation, Page } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
 import { Conditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";
 import style from "./paths.module.css";
-import { Source } from "./source";
+import { SourcePicker } from "./source";
 import { useNames } from "./use-names";
 
 export default function PathRecordsPage({ place: route }: { place: Extract<WorkspaceRoute, { page: "records" }> }) {
@@ -18,7 +18,8 @@ export default function PathRecordsPage({ place: route }: { place: Extract<Works
     return all.map(([name]) => name);
   }, [found]);
   const names = useNames(place, activities);
-  const change = (next: Partial<PathsPlace>, replace = true) => go({ ...route, ...next, page: "records" }, replace);
+  const change = (next: Partial<PathsRoute>, replace = true) =>
+    navigate({ ...route, ...next, page: "records" }, replace);
   return (
     <Page
       title="Records"
@@ -35,7 +36,7 @@ export default function PathRecordsPage({ place: route }: { place: Extract<Works
     >
       <RecordTabs current="records" />
       <div className={style.controls}>
-        <Source place={route} />
+        <SourcePicker place={route} />
         <Conditions place={place} names={names} change={change} activities={activities} />
       </div>
       <PropertyRows place={place} change={change} />

@@ -1,8 +1,8 @@
 // How much of the map is shown, and what that leaves out.
 import { useId } from "react";
 import { Button } from "../../components";
-import { many, number, percent } from "../../format/numbers";
-import type { Chosen, Ranked } from "./choose";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
+import type { MapContents, RankedLog } from "./choose";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
 
@@ -24,7 +24,7 @@ function Slider({
     <div className={style.slider}>
       <label htmlFor={id}>{label}</label>
       <output htmlFor={id}>
-        {number(value)} of {number(most)}
+        {formatNumber(value)} of {formatNumber(most)}
       </output>
       <input
         id={id}
@@ -41,8 +41,8 @@ function Slider({
 }
 
 interface SlidersProps {
-  ranked: Ranked;
-  shown: Chosen;
+  ranked: RankedLog;
+  shown: MapContents;
   /** Whether `ranked` is one flow of a larger map. */
   inFlow: boolean;
   change: ViewProps["change"];
@@ -77,14 +77,14 @@ export function Sliders({ ranked: { activities, log }, shown, inFlow, change }: 
       {all > 0 && (
         <p>
           {listed < all && partial && "At least "}
-          <b>{percent(partial ? covered : all, all)}</b> of {inFlow ? "the paths that start in this flow" : "paths"} are
-          shown in full.
+          <b>{formatPercent(partial ? covered : all, all)}</b> of{" "}
+          {inFlow ? "the paths that start in this flow" : "paths"} are shown in full.
         </p>
       )}
       {hidden + arrows > 0 && (
         <p>
           Not shown:{" "}
-          {[hidden > 0 && many(hidden, "activity", "activities"), arrows > 0 && many(arrows, "arrow")]
+          {[hidden > 0 && pluralise(hidden, "activity", "activities"), arrows > 0 && pluralise(arrows, "arrow")]
             .filter(Boolean)
             .join(" and ")}
           .

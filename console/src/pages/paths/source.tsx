@@ -1,5 +1,5 @@
 // The data source of Path Finder and of the paths in Records.
-import { go, type PathsPlace, type WorkspaceRoute } from "../../routing";
+import { navigate, type PathsRoute, type WorkspaceRoute } from "../../routing";
 import { Picker } from "../../components";
 import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";
 import { usePathDefinitions } from "../../api/analytics/paths";
@@ -7,7 +7,7 @@ import { useRead } from "../../api/core/read";
 import { journeyTitle } from "../../format/states";
 
 /** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */
-export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "paths" | "records" }> }) {
+export function SourcePicker({ place }: { place: Extract<WorkspaceRoute, { page: "paths" | "records" }> }) {
   const {
     workspace,
     view,
@@ -30,8 +30,8 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
   const known = <T extends { name: string }>(all: readonly T[], name: string) =>
     name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
   // Another source has different activities, so drop the selection and filters that name the current ones.
-  const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model" | "messages">) =>
-    go({ page: place.page, workspace, view, since, until, during, audience, ...next });
+  const show = (next: Pick<PathsRoute, "of" | "stages" | "version" | "details" | "model" | "messages">) =>
+    navigate({ page: place.page, workspace, view, since, until, during, audience, ...next });
   return (
     <>
       <Picker

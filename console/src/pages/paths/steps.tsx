@@ -1,10 +1,10 @@
 // Activities and whole paths as small coloured blocks.
 import type { CSSProperties, ReactNode } from "react";
-import { Icon, Spoken } from "../../components";
-import { type Names, repeated } from "./names";
+import { Icon, ScreenReaderText } from "../../components";
+import { type ActivityNames, collapseRepeats } from "./names";
 import style from "./paths.module.css";
 
-export function Step({ name, names, children }: { name: string; names: Names; children?: ReactNode }) {
+export function Step({ name, names, children }: { name: string; names: ActivityNames; children?: ReactNode }) {
   return (
     <span className={style.step} style={{ "--own": names.colour(name) } as CSSProperties} title={name}>
       <span>{names.title(name)}</span>
@@ -14,15 +14,15 @@ export function Step({ name, names, children }: { name: string; names: Names; ch
 }
 
 /** A path in rows that wrap. */
-export function Steps({ path, names }: { path: readonly string[]; names: Names }) {
+export function Steps({ path, names }: { path: readonly string[]; names: ActivityNames }) {
   return (
     <span className={style.steps}>
-      {repeated(path).map(({ name, times }, at) => (
+      {collapseRepeats(path).map(({ name, times }, at) => (
         // A path's steps are never reordered, so the index is a stable key.
         // oxlint-disable-next-line react/no-array-index-key
         <Step key={at} name={name} names={names}>
           {times > 1 && <b>×{times}</b>}
-          <Spoken>, </Spoken>
+          <ScreenReaderText>, </ScreenReaderText>
         </Step>
       ))}
     </span>
@@ -37,12 +37,12 @@ export const Share = ({ of, children }: { of: number; children: ReactNode }) => 
 );
 
 /** One activity and what comes next. */
-export const Pair = ({ from, to, names }: { from: string; to: string; names: Names }) => (
+export const StepPair = ({ from, to, names }: { from: string; to: string; names: ActivityNames }) => (
   <span className={style.steps}>
     <Step name={from} names={names} />
     <span className={style.then}>
       <Icon name="arrow" size={12} />
-      <Spoken>, then </Spoken>
+      <ScreenReaderText>, then </ScreenReaderText>
     </span>
     <Step name={to} names={names} />
   </span>

@@ -1,10 +1,10 @@
 import { useMemo } from "react";
 import { conversionSteps, Journeys, type ReportResponse, Status, statusWord, useRead } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
-import { type Ends, type Names, namesOf } from "./names";
+import { type EndSteps, type ActivityNames, activityNames } from "./names";
 import type { ViewProps } from "./view";
 
-function endsOf(report: ReportResponse): Ends {
+function endsOf(report: ReportResponse): EndSteps {
   const converted = conversionSteps(report);
   const ended = report.outcomes.map(({ status, stage, outcome }) =>
     status === Status.COMPLETED ? stage : [statusWord(status), outcome].filter(Boolean).join(": "),
@@ -17,7 +17,7 @@ export function useNames(
   { workspace, stages }: ViewProps["place"],
   activities: readonly string[],
   severalPaths = false,
-): Names {
+): ActivityNames {
   const titles = useTitles(workspace, stages === undefined ? [] : [stages]);
   const report = useRead(
     Journeys.method.report,
@@ -31,7 +31,7 @@ export function useNames(
   );
   return useMemo(() => {
     const labels = new Map(JSON.parse(key) as [string, string][]);
-    const ends = (JSON.parse(endsKey) as Ends | null) ?? undefined;
-    return namesOf([...labels.keys()], stages === undefined ? undefined : labels, severalPaths, ends);
+    const ends = (JSON.parse(endsKey) as EndSteps | null) ?? undefined;
+    return activityNames([...labels.keys()], stages === undefined ? undefined : labels, severalPaths, ends);
   }, [key, endsKey, stages, severalPaths]);
 }

@@ -2,15 +2,15 @@
 import { useMemo, useState } from "react";
 import { Link } from "../../routing";
 import { Button, type Column, Panel, Table } from "../../components";
-import { many, number } from "../../format/numbers";
-import { span } from "../../format/times";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { formatDuration } from "../../format/times";
 import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Variant } from "../../api/path-reports";
-import { Behind } from "./behind";
+import { CustomersLink } from "./behind";
 import { MakeJourney } from "./makejourney";
-import { portion, shortName } from "./names";
+import { formatShare, shortName } from "./names";
 import style from "./paths.module.css";
-import { Pair, Share, Step, Steps } from "./steps";
+import { StepPair, Share, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
 
 interface Row extends Variant {
@@ -20,14 +20,14 @@ interface Row extends Variant {
 }
 
 /** Whether a path goes through an activity, or along an arrow. */
-export const through = (path: readonly string[], at: string | undefined, next: string | undefined): boolean =>
+export const passesThrough = (path: readonly string[], at: string | undefined, next: string | undefined): boolean =>
   at === undefined || path.some((name, index) => name === at && (next === undefined || path[index + 1] === next));
 
 function rowsOf(variants: readonly Variant[], at: string | undefined, next: string | undefined): Row[] {
   let sofar = 0;
   return variants
     .map((variant, index) => ({ ...variant, rank: index + 1 }))
-    .filter((variant) => through(variant.path, at, next))
+    .filter((variant) => passesThrough(variant.path, at, next))
     .map((variant): Row => ({ ...variant, sofar: (sofar += variant.count) }));
 }
 
@@ -53,7 +53,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       return (
         <input
           type="checkbox"
-          aria-label={`Path ${number(rank)}`}
+          aria-label={`Path ${formatNumber(rank)}`}
           checked={ticked.has(key)}
           onChange={({ target }) => {
             const next = new Map(ticked);
@@ -71,7 +71,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       key: "rank",
       title: "No.",
       number: true,
-      render: ({ rank }) => <small>{number(rank)}</small>,
+      render: ({ rank }) => <small>{formatNumber(rank)}</small>,
       saved: [["No.", ({ rank }) => rank]],
     },
     {
@@ -95,20 +95,20 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       number: true,
       render: ({ count, path }) => (
         <Share of={count / highest}>
-          <Behind place={place} of={{ path }}>
-            {number(count)}
-          </Behind>{" "}
-          <small>{portion(count, all)}</small>
+          <CustomersLink place={place} of={{ path }}>
+            {formatNumber(count)}
+          </CustomersLink>{" "}
+          <small>{formatShare(count, all)}</small>
         </Share>
       ),
       saved: [[names.unit, ({ count }) => count]],
     },
-    { key: "sofar", title: "Cumulative share", number: true, render: ({ sofar }) => portion(sofar, all) },
+    { key: "sofar", title: "Cumulative share", number: true, render: ({ sofar }) => formatShare(sofar, all) },
     {
       key: "median",
       title: "Median duration",
       number: true,
-      render: ({ median }) => span(median),
+      render: ({ median }) => formatDuration(median),
       saved: [["Median in seconds", ({ median }) => median]],
     },
   ];
@@ -116,13 +116,14 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     <>
       {at === undefined ? (
         <p className={style.note}>
-          {many(total, "distinct path")}. {many(most, "path covers", "paths cover")} 80% of {names.unit.toLowerCase()}
-          {singletons > 0 && `; ${number(singletons)} ${singletons === 1 ? "was" : "were"} taken only once`}.
+          {pluralise(total, "distinct path")}. {pluralise(most, "path covers", "paths cover")} 80% of{" "}
+          {names.unit.toLowerCase()}
+          {singletons > 0 && `; ${formatNumber(singletons)} ${singletons === 1 ? "was" : "were"} taken only once`}.
         </p>
       ) : (
         <p className={style.note}>
-          {many(rows.length, "path goes", "paths go")} through{" "}
-          {next === undefined ? <Step name={at} names={names} /> : <Pair from={at} to={next} names={names} />}, with{" "}
+          {pluralise(rows.length, "path goes", "paths go")} through{" "}
+          {next === undefined ? <Step name={at} names={names} /> : <StepPair from={at} to={next} names={names} />}, with{" "}
           {names.count(rows.at(-1)?.sofar ?? 0)}.{" "}
           <Button small look="quiet" onClick={() => change({ at: undefined, next: undefined })}>
             Show all paths
@@ -134,7 +135,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
           <Button needs="journeys.draft" onClick={() => setMaking(true)}>
             {ticked.size === 0
               ? "Create a journey from the top paths…"
-              : `Create a journey from ${many(ticked.size, "path")}…`}
+              : `Create a journey from ${pluralise(ticked.size, "path")}…`}
           </Button>
         </div>
       )}
@@ -152,7 +153,8 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       </Panel>
       {listed < all && (
         <p className={style.note}>
-          {many(total - top.length, "more path")} with {names.count(all - listed)}, {portion(all - listed, all)}.{" "}
+          {pluralise(total - top.length, "more path")} with {names.count(all - listed)},{" "}
+          {formatShare(all - listed, all)}.{" "}
           {!place.all && (
             <Button small look="quiet" onClick={() => change({ all: true })}>
               Show them

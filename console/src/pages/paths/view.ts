@@ -1,12 +1,12 @@
-import type { PathsPlace, WorkspaceRoute } from "../../routing";
-import type { Ranked } from "./choose";
-import type { Names } from "./names";
+import type { PathsRoute, WorkspaceRoute } from "../../routing";
+import type { RankedLog } from "./choose";
+import type { ActivityNames } from "./names";
 
 /** The props of every Path Finder view. */
 export interface ViewProps {
   place: Extract<WorkspaceRoute, { page: "paths" }>;
-  ranked: Ranked;
-  names: Names;
+  ranked: RankedLog;
+  names: ActivityNames;
   /** Updates the URL. With `replace`, no history entry is added. */
-  change: (next: Partial<PathsPlace>, replace?: boolean) => void;
+  change: (next: Partial<PathsRoute>, replace?: boolean) => void;
 }

@@ -1,16 +1,16 @@
 // Where paths end, and where customers wait.
 import { Link } from "../../routing";
-import { type Column, Explanation, Panel, Picker, Shown, Table } from "../../components";
-import { number } from "../../format/numbers";
+import { type Column, Explanation, Panel, Picker, ReadResult, Table } from "../../components";
+import { formatNumber } from "../../format/numbers";
 import type { Reports, Wait } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
-import { Behind } from "./behind";
-import { portion, short } from "./names";
+import { CustomersLink } from "./behind";
+import { formatShare, formatShortDuration } from "./names";
 import style from "./paths.module.css";
-import { Pair, Share, Step } from "./steps";
+import { StepPair, Share, Step } from "./steps";
 import type { ViewProps } from "./view";
 
-interface End {
+interface DropoffRow {
   name: string;
   cases: number;
   /** The paths that have ended here. */
@@ -21,7 +21,7 @@ interface End {
   lost: number;
 }
 
-const endsOf = (dropoff: Reports["dropoff"]): End[] =>
+const dropoffRows = (dropoff: Reports["dropoff"]): DropoffRow[] =>
   Object.entries(dropoff)
     .filter(([, { ends }]) => ends > 0)
     .toSorted(([, a], [, b]) => b.ends - a.ends)
@@ -33,15 +33,15 @@ const endsOf = (dropoff: Reports["dropoff"]): End[] =>
       lost: dropped ?? lost ?? ends,
     }));
 
-function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
+function Dropoffs({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
   const { place, ranked, names, change } = props;
   const { goal } = place;
-  const rows = endsOf(dropoff);
+  const rows = dropoffRows(dropoff);
   const all = ranked.log.summary.cases;
   const most = Math.max(1, ...rows.map(({ ends }) => ends));
   const hasOpen = rows.some(({ open }) => open > 0);
   const closed = hasOpen ? { open: false } : {};
-  const columns: Column<End>[] = [
+  const columns: Column<DropoffRow>[] = [
     {
       key: "activity",
       title: "Last activity",
@@ -59,10 +59,10 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       number: true,
       render: ({ name, ends }) => (
         <Share of={ends / most}>
-          <Behind place={place} of={{ ends: name, ...closed }}>
-            {number(ends)}
-          </Behind>{" "}
-          <small>{portion(ends, all)}</small>
+          <CustomersLink place={place} of={{ ends: name, ...closed }}>
+            {formatNumber(ends)}
+          </CustomersLink>{" "}
+          <small>{formatShare(ends, all)}</small>
         </Share>
       ),
       saved: [["Ended here", ({ ends }) => ends]],
@@ -71,7 +71,7 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       key: "rate",
       title: "Drop-off rate",
       number: true,
-      render: ({ lost, cases }) => portion(lost, cases),
+      render: ({ lost, cases }) => formatShare(lost, cases),
       saved: [["Reached", ({ cases }) => cases]],
     },
   ];
@@ -81,9 +81,9 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       title: "In progress",
       number: true,
       render: ({ name, open }) => (
-        <Behind place={place} of={{ ends: name, open: true }}>
-          {number(open)}
-        </Behind>
+        <CustomersLink place={place} of={{ ends: name, open: true }}>
+          {formatNumber(open)}
+        </CustomersLink>
       ),
       saved: [["In progress", ({ open }) => open]],
     });
@@ -94,12 +94,12 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       title: "Dropped off",
       number: true,
       render: ({ name, lost }) => (
-        <Behind
+        <CustomersLink
           place={place}
           of={{ ends: name, lacks: goal, ...closed, ...(place.stages !== undefined && { merged: false }) }}
         >
-          {number(lost)}
-        </Behind>
+          {formatNumber(lost)}
+        </CustomersLink>
       ),
       saved: [["Dropped off", ({ lost }) => lost]],
     });
@@ -145,7 +145,7 @@ function Waits({
       main: true,
       render: ([from, to]) => (
         <Link to={{ ...place, view: undefined, at: from, next: to, path: undefined }} className={style.path}>
-          <Pair from={from} to={to} names={names} />
+          <StepPair from={from} to={to} names={names} />
         </Link>
       ),
       saved: [
@@ -157,14 +157,14 @@ function Waits({
       key: "times",
       title: "Event count",
       number: true,
-      render: ([, , times]) => number(times),
+      render: ([, , times]) => formatNumber(times),
       saved: [["Event count", ([, , times]) => times]],
     },
     {
       key: "wait",
       title: figure,
       number: true,
-      render: ([, , , seconds]) => <Share of={most === 0 ? 0 : seconds / most}>{short(seconds)}</Share>,
+      render: ([, , , seconds]) => <Share of={most === 0 ? 0 : seconds / most}>{formatShortDuration(seconds)}</Share>,
       saved: [[`${figure}, in seconds`, ([, , , seconds]) => seconds]],
     },
   ];
@@ -191,7 +191,7 @@ export function WaitsView(props: ViewProps) {
       .map((step): Wait => [step.from, step.to, step.n, step[by] ?? 0])
       .toSorted((a, b) => b[3] - a[3]);
   return (
-    <Shown read={read} lines={8}>
+    <ReadResult read={read} lines={8}>
       {({ reports: { dropoff, bottlenecks } }) => (
         <>
           <div className={style.two}>
@@ -212,9 +212,9 @@ export function WaitsView(props: ViewProps) {
               names={names}
             />
           </div>
-          <Ends {...props} dropoff={dropoff} />
+          <Dropoffs {...props} dropoff={dropoff} />
         </>
       )}
-    </Shown>
+    </ReadResult>
   );
 }

@@ -1,26 +1,26 @@
 // Connected applications: the service accounts that programs use, and their tokens.
 import { useState } from "react";
-import { go } from "../../routing";
-import { change, refreshAll, useRead } from "../../api";
+import { navigate } from "../../routing";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Access, type ServiceAccount } from "../../api/access/access";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
-  Decision,
-  Empty,
+  ConfirmDialog,
+  EmptyState,
   Notice,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   TextField,
   Time,
 } from "../../components";
 import { myName } from "../../format/me";
-import { list, number } from "../../format/numbers";
+import { formatList, formatNumber } from "../../format/numbers";
 import style from "./access.module.css";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";
@@ -62,11 +62,11 @@ function EditApplication({
       disabled: account?.disabled,
     };
     const request = { workspace, account: next, createOnly: !account, actor: myName() };
-    warn((await change(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
+    warn((await callWrite(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
     if (!account) created(next.name);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={account ? `Edit ${account.name}` : "New application"}
       verb={account ? "Save application" : "Create application"}
       needs={name.trim() === "" ? ["a name"] : []}
@@ -112,7 +112,7 @@ function EditApplication({
           onChange={({ target }) => setCertificates(target.value)}
         />
       </details>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -121,10 +121,10 @@ function SwitchApplication({ workspace, account, warn, close }: DialogProps & { 
   const word = disabled ? "on" : "off";
   const act = async () => {
     const request = { workspace, account: { ...account, disabled: !disabled }, actor: myName() };
-    warn((await change(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
+    warn((await callWrite(Access.method.putAccount, request).finally(refreshAll)).unconfirmedNodes);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Switch ${word} ${name}?`}
       verb={`Switch ${word}`}
       danger={!disabled}
@@ -137,17 +137,17 @@ function SwitchApplication({ workspace, account, warn, close }: DialogProps & { 
           ? "Its unexpired tokens and certificates will work again."
           : "All of its signals and other requests are refused until you switch it on again. It keeps its tokens."}
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 function DeleteApplication({ workspace, account: { name }, warn, close }: DialogProps & { account: ServiceAccount }) {
   const act = async () => {
     const request = { workspace, name, actor: myName() };
-    warn((await change(Access.method.deleteAccount, request).finally(refreshAll)).unconfirmedNodes);
+    warn((await callWrite(Access.method.deleteAccount, request).finally(refreshAll)).unconfirmedNodes);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${name}?`}
       verb="Delete application"
       danger
@@ -156,7 +156,7 @@ function DeleteApplication({ workspace, account: { name }, warn, close }: Dialog
       done={`${name} deleted`}
     >
       <p>Its tokens stop working immediately. The signals that it has sent are kept. You can’t undo this.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -165,7 +165,7 @@ export default function Applications({ place }: SectionProps) {
   const read = useRead(Access.method.listAccounts, { workspace }, { every: 15_000 });
   const [dialog, setDialog] = useState<{ kind: "edit" | "switch" | "delete"; account?: ServiceAccount }>();
   const [unconfirmed, warn] = useState<bigint[]>([]);
-  const select = (at: string | undefined) => go({ ...place, at }, true);
+  const select = (at: string | undefined) => navigate({ ...place, at }, true);
   const selected = read.data?.accounts.find(({ name }) => name === place.at);
   const props = { workspace, warn, close: () => setDialog(undefined) };
   const columns: Column<ServiceAccount>[] = [
@@ -183,16 +183,16 @@ export default function Applications({ place }: SectionProps) {
               </Tag>
             )}
           </span>
-          <Quiet>{description}</Quiet>
+          <MutedText>{description}</MutedText>
         </span>
       ),
     },
     { key: "profile", title: "Profile", render: grantsOf },
-    { key: "sources", title: "Sources", render: ({ sources }) => sources.join(", ") || <Quiet>Any</Quiet> },
+    { key: "sources", title: "Sources", render: ({ sources }) => sources.join(", ") || <MutedText>Any</MutedText> },
     {
       key: "used",
       title: "Last used",
-      render: ({ lastUsedAt }) => (lastUsedAt === undefined ? <Quiet>Never</Quiet> : <Time at={lastUsedAt} />),
+      render: ({ lastUsedAt }) => (lastUsedAt === undefined ? <MutedText>Never</MutedText> : <Time at={lastUsedAt} />),
     },
     {
       key: "actions",
@@ -205,7 +205,7 @@ export default function Applications({ place }: SectionProps) {
             aria-pressed={account === selected}
             onClick={() => select(account === selected ? undefined : account.name)}
           >
-            Tokens ({number(account.tokens)})
+            Tokens ({formatNumber(account.tokens)})
           </Button>
           <Button small needs="members.write" onClick={() => setDialog({ kind: "edit", account })}>
             Edit…
@@ -225,8 +225,8 @@ export default function Applications({ place }: SectionProps) {
       {control && <div className={style.bar}>{control}</div>}
       {unconfirmed.length > 0 && (
         <Notice tone="warn">
-          {unconfirmed.length === 1 ? "Node" : "Nodes"} {list(unconfirmed.map(String))} did not confirm the change, and
-          may allow the previous access until reconnected.
+          {unconfirmed.length === 1 ? "Node" : "Nodes"} {formatList(unconfirmed.map(String))} did not confirm the
+          change, and may allow the previous access until reconnected.
         </Notice>
       )}
       <Panel
@@ -238,12 +238,12 @@ export default function Applications({ place }: SectionProps) {
           </Button>
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ accounts }) =>
             accounts.length === 0 ? (
-              <Empty title="No applications yet">
+              <EmptyState title="No applications yet">
                 Add one for each program that sends signals or calls the API, then create a token for it.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table
                 caption="Connected applications"
@@ -254,10 +254,10 @@ export default function Applications({ place }: SectionProps) {
               />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {selected && <Tokens key={selected.name} workspace={workspace} account={selected} warn={warn} />}
-      <AsCommand>{`sojourn account list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</AsCommand>
+      <CliEquivalent>{`sojourn account list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</CliEquivalent>
       {dialog?.kind === "edit" && <EditApplication {...props} account={dialog.account} created={select} />}
       {dialog?.kind === "switch" && dialog.account && <SwitchApplication {...props} account={dialog.account} />}
       {dialog?.kind === "delete" && dialog.account && <DeleteApplication {...props} account={dialog.account} />}

@@ -1,20 +1,20 @@
 // The audit trail: who did what, and when.
 import { type ComponentProps, type FormEvent, Fragment, useState } from "react";
-import { go } from "../../routing";
-import { identifierOf, toApiError, useAnswer } from "../../api";
+import { navigate } from "../../routing";
+import { parseIdentifier, toApiError, useApiQuery } from "../../api";
 import { type AuditQuery, type AuditRow, exportAudit, readAuditPage } from "../../api/access/audit";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
   Dialog,
-  Empty,
+  EmptyState,
   ErrorBox,
   Pager,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   TextField,
@@ -22,8 +22,8 @@ import {
   useWrite,
 } from "../../components";
 import { download } from "../../components/csv";
-import { number } from "../../format/numbers";
-import { clockSeconds, date, dayKey, exact, micros, now, parseDay } from "../../format/times";
+import { formatNumber } from "../../format/numbers";
+import { clockSeconds, formatDate, dayKey, formatExactTime, toMicros, now, parseDay } from "../../format/times";
 import style from "./access.module.css";
 import { operationFilter, operationTitle } from "./operations";
 import { useScope } from "./scope";
@@ -33,22 +33,27 @@ const filterKeys = ["actor", "operation", "object", "outcome", "customer", "from
 type Filters = Partial<Record<(typeof filterKeys)[number], string>>;
 
 function queryOf(workspace: string, { from = "", to = "", customer, ...texts }: Filters): AuditQuery {
-  const [since, until] = [parseDay(from), parseDay(to, 1)].map((day) => day && micros(day));
+  const [since, until] = [parseDay(from), parseDay(to, 1)].map((day) => day && toMicros(day));
   const isPseudonym = /^[0-9a-f]{32}$/.test(customer ?? "");
-  const who = isPseudonym ? { pseudonym: customer } : { customer: customer ? identifierOf(customer) : undefined };
+  const who = isPseudonym ? { pseudonym: customer } : { customer: customer ? parseIdentifier(customer) : undefined };
   const operation = operationFilter(texts.operation ?? "");
   return { workspace, filter: { ...texts, operation, ...who, since, until } };
 }
 
-const withoutName: Record<string, string> = {
+const unnamedActorLabels: Record<string, string> = {
   anonymous: "Not logged in",
   socket: "Local administrator",
   system: "Sojourn",
 };
-const actorOf = ({ actor, via }: AuditRow) => actor || (withoutName[via] ?? via);
+const actorOf = ({ actor, via }: AuditRow) => actor || (unnamedActorLabels[via] ?? via);
 const objectOf = ({ objectType, object, objectName }: AuditRow) => objectName || `${objectType} ${object}`.trim();
 const detailsOf = ({ detail, fields, customer, count }: AuditRow) =>
-  [detail, fields.join(", "), customer && `customer ${customer.slice(0, 8)}`, count > 1 && `${number(count)} times`]
+  [
+    detail,
+    fields.join(", "),
+    customer && `customer ${customer.slice(0, 8)}`,
+    count > 1 && `${formatNumber(count)} times`,
+  ]
     .filter(Boolean)
     .join(" · ");
 
@@ -63,7 +68,7 @@ function Outcome({ outcome }: { outcome: string }) {
 
 function Details({ row, close }: { row: AuditRow; close: () => void }) {
   const facts = [
-    ["Time", exact(row.at)],
+    ["Time", formatExactTime(row.at)],
     ["Operation", row.operation],
     ["Who", row.principal > 0n ? `${row.actor} (ID ${row.principal})` : actorOf(row)],
     ["Authenticated by", row.via === "anonymous" || row.via === "system" ? "" : row.via],
@@ -75,7 +80,7 @@ function Details({ row, close }: { row: AuditRow; close: () => void }) {
     ["Outcome", row.outcome],
     ["Changed fields", row.fields.join(", ")],
     ["Details", row.detail],
-    ["Identical calls", row.count > 1 ? number(row.count) : ""],
+    ["Identical calls", row.count > 1 ? formatNumber(row.count) : ""],
     ["Position", `row ${row.number} of ${row.shard === undefined ? "the catalog" : `shard ${row.shard}`}`],
     ["Hash", row.hash],
   ];
@@ -137,7 +142,9 @@ function FilterForm({ applied, apply }: { applied: Filters; apply: (filters: Fil
 function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: string; filtered: boolean }) {
   const pager = usePager(queryKey);
   const { token } = pager;
-  const read = useAnswer(["audit", queryKey, token], (signal) => readAuditPage(query, token, signal), { every: false });
+  const read = useApiQuery(["audit", queryKey, token], (signal) => readAuditPage(query, token, signal), {
+    every: false,
+  });
   const [open, setOpen] = useState<AuditRow>();
   const exporting = useWrite(async () => {
     const name = query.workspace === "*" ? "cluster" : query.workspace;
@@ -148,8 +155,8 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       key: "at",
       title: "Time",
       render: ({ at }) => (
-        <span className={style.time} title={exact(at)}>
-          {date(at)}, {clockSeconds(at)}
+        <span className={style.time} title={formatExactTime(at)}>
+          {formatDate(at)}, {clockSeconds(at)}
         </span>
       ),
     },
@@ -158,7 +165,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Who",
       render: (row) => (
         <span className={style.cell}>
-          {actorOf(row)} <Quiet>{row.address}</Quiet>
+          {actorOf(row)} <MutedText>{row.address}</MutedText>
         </span>
       ),
     },
@@ -180,7 +187,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Object",
       render: (row) => (
         <span className={style.cell}>
-          <span className={style.clamped}>{objectOf(row)}</span> <Quiet>{detailsOf(row)}</Quiet>
+          <span className={style.clamped}>{objectOf(row)}</span> <MutedText>{detailsOf(row)}</MutedText>
         </span>
       ),
     },
@@ -217,18 +224,18 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
           </span>
         }
       >
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {({ rows, next }) => (
             <>
               {rows.length === 0 ? (
-                <Empty title={filtered ? "No matching rows" : "Nothing has been recorded yet"} />
+                <EmptyState title={filtered ? "No matching rows" : "Nothing has been recorded yet"} />
               ) : (
                 <Table caption="Audit trail" columns={columns} rows={rows} keyOf={({ hash }) => hash} />
               )}
               <Pager pager={pager} next={next} />
             </>
           )}
-        </Shown>
+        </ReadResult>
       </Panel>
       {open && <Details row={open} close={() => setOpen(undefined)} />}
     </>
@@ -242,7 +249,7 @@ export default function AuditTrail({ place }: SectionProps) {
   const apply = (next: Filters) => {
     const given = Object.entries(next).map(([key, value]) => [key, value.trim()] as const);
     const others = (place.rest ?? []).filter((pair) => !isFilter(pair));
-    go({ ...place, rest: [...others, ...given.filter(([, value]) => value !== "")] }, true);
+    navigate({ ...place, rest: [...others, ...given.filter(([, value]) => value !== "")] }, true);
   };
   const key = JSON.stringify([scope, filters]);
   return (
@@ -250,7 +257,7 @@ export default function AuditTrail({ place }: SectionProps) {
       {control && <div className={style.bar}>{control}</div>}
       <FilterForm applied={filters} apply={apply} />
       <Rows query={queryOf(scope, filters)} queryKey={key} filtered={Object.keys(filters).length > 0} />
-      <AsCommand>{`sojourn audit list ${scope === "*" ? "--all" : `--workspace ${scope}`}`}</AsCommand>
+      <CliEquivalent>{`sojourn audit list ${scope === "*" ? "--all" : `--workspace ${scope}`}`}</CliEquivalent>
     </Fragment>
   );
 }

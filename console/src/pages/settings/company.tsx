@@ -1,24 +1,24 @@
 // The workspace's settings and company details, and its deletion.
 import { useState } from "react";
 import { defaultWorkspace } from "../../routing";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { useSession } from "../../api/access/session";
-import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
+import { workspaceDisplayName, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
 import {
   Button,
-  Check,
-  Decision,
+  Checkbox,
+  ConfirmDialog,
   ErrorBox,
   Notice,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   TextArea,
   TextField,
   useWrite,
 } from "../../components";
 import { RecordingCheck } from "../../components/recording-check";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { fieldErrors } from "../../format/api-error";
 import { myName } from "../../format/me";
@@ -46,7 +46,7 @@ function Details({ workspace }: { workspace: Workspace }) {
   const [edits, setEdits] = useState<Partial<Values>>({});
   const values = { ...valuesOf(workspace), ...edits };
   const field = (key: Exclude<keyof Values, "auditReads" | "recordEverything">) => ({
-    ...bind(values[key], (value) => setEdits({ ...edits, [key]: value })),
+    ...bindInput(values[key], (value) => setEdits({ ...edits, [key]: value })),
     disabled: !mayWrite,
   });
   const { submit, busy, done, error } = useWrite(async () => {
@@ -61,7 +61,7 @@ function Details({ workspace }: { workspace: Workspace }) {
       company: Object.keys(company).length > 0 ? { name, address, email, phone, website } : undefined,
       allowedOrigins: origins === undefined ? undefined : { origins: origins.split(/[\s,]+/).filter(Boolean) },
     };
-    await change(Workspaces.method.update, { workspace: workspace.name, settings, actor: myName() });
+    await callWrite(Workspaces.method.update, { workspace: workspace.name, settings, actor: myName() });
     await refreshAll();
     setEdits({});
   });
@@ -105,7 +105,7 @@ function Details({ workspace }: { workspace: Workspace }) {
             disabled={!mayWrite}
             set={(recordEverything) => setEdits({ ...edits, recordEverything })}
           />
-          <Check
+          <Checkbox
             label="Record who views customers in the audit trail"
             checked={values.auditReads}
             disabled={!mayWrite}
@@ -140,12 +140,12 @@ function Details({ workspace }: { workspace: Workspace }) {
 function DeleteDialog({ workspace, close }: { workspace: Workspace; close: () => void }) {
   const [typed, setTyped] = useState("");
   const remove = async () => {
-    await change(Workspaces.method.delete, { workspace: workspace.name, actor: myName() });
+    await callWrite(Workspaces.method.delete, { workspace: workspace.name, actor: myName() });
     await refreshAll();
   };
   return (
-    <Decision
-      title={`Delete ${titleOf(workspace)}?`}
+    <ConfirmDialog
+      title={`Delete ${workspaceDisplayName(workspace)}?`}
       verb="Delete workspace"
       done="Workspace deleted"
       danger
@@ -157,8 +157,8 @@ function DeleteDialog({ workspace, close }: { workspace: Workspace; close: () =>
         Its journeys stop and new signals are refused immediately. You can restore it for 30 days. After that, all of
         its customers are permanently erased. Its name can never be used again.
       </p>
-      <TextField label={`Type ${workspace.name} to confirm`} code data-first {...bind(typed, setTyped)} />
-    </Decision>
+      <TextField label={`Type ${workspace.name} to confirm`} code data-first {...bindInput(typed, setTyped)} />
+    </ConfirmDialog>
   );
 }
 
@@ -167,7 +167,7 @@ function Deletion({ workspace }: { workspace: Workspace }) {
   return (
     <Panel title="Delete workspace">
       <div className={style.form}>
-        <Quiet>Closes the workspace now, and erases its customers after 30 days.</Quiet>
+        <MutedText>Closes the workspace now, and erases its customers after 30 days.</MutedText>
         <Button look="danger" onClick={() => setAsking(true)}>
           Delete workspace…
         </Button>
@@ -180,7 +180,7 @@ function Deletion({ workspace }: { workspace: Workspace }) {
 export default function Company({ workspace: name }: SectionProps) {
   const mayDelete = useSession().can("workspace.delete", name) && name !== defaultWorkspace;
   return (
-    <Shown read={useWorkspace(name)}>
+    <ReadResult read={useWorkspace(name)}>
       {({ workspace }) =>
         workspace && (
           <>
@@ -189,6 +189,6 @@ export default function Company({ workspace: name }: SectionProps) {
           </>
         )
       }
-    </Shown>
+    </ReadResult>
   );
 }

@@ -1,6 +1,6 @@
 // Editors for the contact policy's frequency caps, quiet hours and channels.
 import { type ReactNode, useId, useState } from "react";
-import { Button, Check, IconButton, Notice, Panel, Quiet, SelectField, TextField } from "../../components";
+import { Button, Checkbox, IconButton, Notice, Panel, MutedText, SelectField, TextField } from "../../components";
 import { zoneName } from "../../format/times";
 import { type Cap, type QuietHours, type Unit, units } from "./policy";
 import style from "./settings.module.css";
@@ -23,11 +23,11 @@ interface NamesProps {
   set: (chosen: string[]) => void;
 }
 
-const Names = ({ legend, names, chosen, locked = [], set }: NamesProps) => (
+const NameCheckboxes = ({ legend, names, chosen, locked = [], set }: NamesProps) => (
   <fieldset className={style.names}>
     <legend>{legend}</legend>
     {names.map((name) => (
-      <Check
+      <Checkbox
         key={name}
         label={name === "email" ? "Email" : name}
         checked={chosen.includes(name) || locked.includes(name)}
@@ -57,7 +57,12 @@ function Rules<T extends { of: string[] }>({ noun, rules, blank, names, set, chi
           // oxlint-disable-next-line react/no-array-index-key
           <fieldset key={at} className={style.rule} aria-label={`${noun} ${at + 1}`}>
             {children(rule, edit)}
-            <Names legend="Applies to" names={names} chosen={rule.of} set={(of) => edit({ of } as Partial<T>)} />
+            <NameCheckboxes
+              legend="Applies to"
+              names={names}
+              chosen={rule.of}
+              set={(of) => edit({ of } as Partial<T>)}
+            />
             <IconButton
               icon="trash"
               needs="workspace.write"
@@ -82,10 +87,10 @@ export function FrequencyCaps({ rules, names, set }: RulePanelProps<Cap>) {
   return (
     <Panel title="Frequency caps">
       <div className={style.section}>
-        <Quiet>
+        <MutedText>
           Limit how many messages one customer gets across all journeys. A message over a cap is skipped or postponed;
           it always waits if the cap is about to clear. Required messages are always sent.
-        </Quiet>
+        </MutedText>
         <Rules<Cap>
           noun="Cap"
           rules={rules}
@@ -157,10 +162,10 @@ export function QuietPeriods({ rules, names, set }: RulePanelProps<QuietHours>) 
   return (
     <Panel title="Quiet hours">
       <div className={style.section}>
-        <Quiet>
+        <MutedText>
           Messages wait until quiet hours end, unless they are required. A customer’s <code>time_zone</code> attribute
           overrides the default time zone.
-        </Quiet>
+        </MutedText>
         <Rules<QuietHours>
           noun="Quiet period"
           rules={rules}
@@ -216,7 +221,7 @@ export function Channels({ names, chosen, locked, set }: Omit<NamesProps, "legen
   return (
     <>
       {names.length > 0 && (
-        <Names legend="These contact customers" names={names} chosen={chosen} locked={locked} set={set} />
+        <NameCheckboxes legend="These contact customers" names={names} chosen={chosen} locked={locked} set={set} />
       )}
       <div className={style.inline}>
         <TextField

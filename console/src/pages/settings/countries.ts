@@ -3,7 +3,7 @@ const names = new Intl.DisplayNames("en", { type: "region", fallback: "none" });
 const letters = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZ"];
 
 /** Groups of countries, private-use codes, and territories without a numbering plan of their own. */
-const withoutNumbers = new Set("AQ BV CP CQ DG EA EU EZ GS HM IC PN QO TF UM UN XA XB ZZ".split(" "));
+const regionsWithoutPhoneNumbers = new Set("AQ BV CP CQ DG EA EU EZ GS HM IC PN QO TF UM UN XA XB ZZ".split(" "));
 
 /** Whether a code has not been replaced by another, as UK has by GB. */
 const isCurrent = (code: string) => new Intl.Locale(`und-${code}`).region === code;
@@ -11,5 +11,5 @@ const isCurrent = (code: string) => new Intl.Locale(`und-${code}`).region === co
 export const countries = letters
   .flatMap((first) => letters.map((second) => first + second))
   .map((code) => ({ code, name: names.of(code) ?? "" }))
-  .filter(({ code, name }) => name !== "" && isCurrent(code) && !withoutNumbers.has(code))
+  .filter(({ code, name }) => name !== "" && isCurrent(code) && !regionsWithoutPhoneNumbers.has(code))
   .toSorted((a, b) => a.name.localeCompare(b.name, "en"));

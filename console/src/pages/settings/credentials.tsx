@@ -1,17 +1,17 @@
 // The fields for the credentials of an endpoint or integration.
 import type { EndpointCredential } from "../../api";
 import type { SavingSecrets, SecretFields } from "../../api/integrations/secrets";
-import { draftOf, type SecretDraft, SecretField } from "../../components/secret-field";
+import { secretDraftOf, type SecretDraft, SecretField } from "../../components/secret-field";
 
 /** By credential name. */
 export type Drafts = Readonly<Record<string, SecretDraft>>;
 
 export const draftsOf = (credentials: readonly EndpointCredential[] = []): Drafts =>
-  Object.fromEntries(credentials.map(({ name, env, file }) => [name, draftOf(env, file)]));
+  Object.fromEntries(credentials.map(({ name, env, file }) => [name, secretDraftOf(env, file)]));
 
-export const draftFor = (drafts: Drafts, name: string) => drafts[name] ?? draftOf();
+export const draftFor = (drafts: Drafts, name: string) => drafts[name] ?? secretDraftOf();
 
-interface Needed {
+interface CredentialSpec {
   name: string;
   description: string;
   optional?: boolean;
@@ -20,7 +20,7 @@ interface Needed {
 }
 
 /** Returns the location of each credential, and stores the new ones. */
-export const locateCredentials = (saving: SavingSecrets, needed: readonly Needed[], drafts: Drafts) =>
+export const locateCredentials = (saving: SavingSecrets, needed: readonly CredentialSpec[], drafts: Drafts) =>
   Promise.all(
     needed.map(async ({ name, later }) => {
       const { env, file } = await saving.locate(draftFor(drafts, name), name, later);
@@ -39,7 +39,7 @@ export const labelOf = (name: string) =>
     .replace(/^./, (first) => first.toUpperCase());
 
 interface Props {
-  needed: readonly Needed[];
+  needed: readonly CredentialSpec[];
   secrets: SecretFields;
   drafts: Drafts;
   set: (drafts: Drafts) => void;

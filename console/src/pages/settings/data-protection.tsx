@@ -1,6 +1,6 @@
 // The retention periods for inactive customers and for history, and the restriction of downloads.
 import { type ComponentType, type ReactNode, useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { Downloads } from "../../api/customers/downloads";
 import {
@@ -11,26 +11,26 @@ import {
   type RetentionPreview,
 } from "../../api/customers/retention";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
-  Decision,
+  ConfirmDialog,
   ErrorBox,
   Notice,
   Panel,
-  Shown,
+  ReadResult,
   Table,
   TextField,
   Time,
-  useWho,
+  useActorFields,
   useWrite,
 } from "../../components";
-import { many, number } from "../../format/numbers";
-import { exact } from "../../format/times";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { formatExactTime } from "../../format/times";
 import style from "./access.module.css";
 import type { SectionProps } from "./sections";
 
-const mostDays = 36_500;
+const MAX_RETENTION_DAYS = 36_500;
 
 const nameOf = ({ key }: InactiveCustomer) => `${key?.name}=${key?.value}`;
 
@@ -51,15 +51,15 @@ interface DialogProps {
 }
 
 function ApplyPeriod({ workspace, preview, close }: DialogProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const { days, confirmation, counts, examples, inactiveBefore } = preview;
   const apply = async () => {
-    await change(Retention.method.set, { workspace, days, confirmation, actor: who.actor() });
+    await callWrite(Retention.method.set, { workspace, days, confirmation, actor: who.actor() });
     void refreshAll();
   };
   return (
-    <Decision
-      title={`Erase customers after ${many(days, "day")} without activity`}
+    <ConfirmDialog
+      title={`Erase customers after ${pluralise(days, "day")} without activity`}
       verb="Apply retention period"
       danger
       wide
@@ -69,17 +69,17 @@ function ApplyPeriod({ workspace, preview, close }: DialogProps) {
       done="Retention period applied"
     >
       <Notice tone="warn">
-        <b>{many(Number(counts?.inactive ?? 0n), "customer")} would be erased now,</b> having had no activity since{" "}
-        {exact(inactiveBefore)}. Others follow as they become inactive. Imports and messages from journeys count as
-        activity. This cannot be undone, even from a backup.
+        <b>{pluralise(Number(counts?.inactive ?? 0n), "customer")} would be erased now,</b> having had no activity since{" "}
+        {formatExactTime(inactiveBefore)}. Others follow as they become inactive. Imports and messages from journeys
+        count as activity. This cannot be undone, even from a backup.
       </Notice>
       <dl className={style.facts}>
         <dt>Kept: active</dt>
-        <dd>{number(counts?.active ?? 0n)}</dd>
+        <dd>{formatNumber(counts?.active ?? 0n)}</dd>
         <dt>Kept: in a journey</dt>
-        <dd>{number(counts?.inJourney ?? 0n)}</dd>
+        <dd>{formatNumber(counts?.inJourney ?? 0n)}</dd>
         <dt>Kept: upcoming date entry</dt>
-        <dd>{number(counts?.awaiting ?? 0n)}</dd>
+        <dd>{formatNumber(counts?.awaiting ?? 0n)}</dd>
       </dl>
       {examples.length > 0 && (
         <Table
@@ -90,20 +90,20 @@ function ApplyPeriod({ workspace, preview, close }: DialogProps) {
         />
       )}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const { days, confirmation, counts, recordedBefore, warnings } = preview;
   const apply = async () => {
-    await change(Retention.method.setHistory, { workspace, days, confirmation, actor: who.actor() });
+    await callWrite(Retention.method.setHistory, { workspace, days, confirmation, actor: who.actor() });
     void refreshAll();
   };
   return (
-    <Decision
-      title={`Delete history after ${many(days, "day")}`}
+    <ConfirmDialog
+      title={`Delete history after ${pluralise(days, "day")}`}
       verb="Delete old history"
       danger
       wide
@@ -114,11 +114,11 @@ function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
     >
       <Notice tone="warn">
         <b>
-          {many(Number(counts?.history?.signals ?? 0n), "signal")} and{" "}
-          {many(Number(counts?.history?.executions ?? 0n), "ended record")} would be deleted now,
+          {pluralise(Number(counts?.history?.signals ?? 0n), "signal")} and{" "}
+          {pluralise(Number(counts?.history?.executions ?? 0n), "ended record")} would be deleted now,
         </b>{" "}
-        having been recorded before {exact(recordedBefore)}. Reports and new audiences will not count them, even those
-        that stay in the timeline of a running journey. This cannot be undone.
+        having been recorded before {formatExactTime(recordedBefore)}. Reports and new audiences will not count them,
+        even those that stay in the timeline of a running journey. This cannot be undone.
       </Notice>
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
@@ -126,7 +126,7 @@ function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
         </Notice>
       ))}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -139,14 +139,14 @@ interface SwitchProps {
 }
 
 /** A button that asks before it changes a setting. */
-function Switch({ title, verb, done, text, act }: SwitchProps) {
-  const who = useWho({ why: false });
+function ConfirmedToggle({ title, verb, done, text, act }: SwitchProps) {
+  const who = useActorFields({ why: false });
   const [open, setOpen] = useState(false);
   return (
     <>
       <Button onClick={() => setOpen(true)}>{verb}…</Button>
       {open && (
-        <Decision
+        <ConfirmDialog
           title={title}
           verb={verb}
           needs={who.needs}
@@ -156,14 +156,14 @@ function Switch({ title, verb, done, text, act }: SwitchProps) {
         >
           <p>{text}</p>
           {who.fields}
-        </Decision>
+        </ConfirmDialog>
       )}
     </>
   );
 }
 
 /** What a retention period applies to. */
-interface Subject {
+interface RetentionSubject {
   title: string;
   field: string;
   describe: (days: number) => ReactNode;
@@ -172,14 +172,14 @@ interface Subject {
   Apply: ComponentType<DialogProps>;
 }
 
-const customers: Subject = {
+const customers: RetentionSubject = {
   title: "Inactive customers",
   field: "Days without activity",
   describe: (days) => (
     <>
       {days === 0
         ? "Inactive customers are kept indefinitely."
-        : `Customers are erased after ${many(days, "day")} without activity.`}{" "}
+        : `Customers are erased after ${pluralise(days, "day")} without activity.`}{" "}
       A retention period doesn’t apply to anyone who is in a journey or has an upcoming date entry, and opt-outs stay in
       force.
     </>
@@ -189,14 +189,14 @@ const customers: Subject = {
   Apply: ApplyPeriod,
 };
 
-const oldHistory: Subject = {
+const oldHistory: RetentionSubject = {
   title: "Old history",
   field: "Days of history to keep",
   describe: (days) => (
     <>
       {days === 0
         ? "Signals and ended records are kept indefinitely."
-        : `Signals and ended records are deleted after ${many(days, "day")}.`}{" "}
+        : `Signals and ended records are deleted after ${pluralise(days, "day")}.`}{" "}
       A retention period also applies to active customers, who keep their attributes, opt-outs and running journeys.
     </>
   ),
@@ -209,10 +209,18 @@ const oldHistory: Subject = {
   Apply: ApplyHistoryPeriod,
 };
 
-function Period({ workspace, subject, policy }: { workspace: string; subject: Subject; policy: RetentionPolicy }) {
+function Period({
+  workspace,
+  subject,
+  policy,
+}: {
+  workspace: string;
+  subject: RetentionSubject;
+  policy: RetentionPolicy;
+}) {
   const [text, setText] = useState(policy.days > 0 ? String(policy.days) : "");
   const preview = useWrite(() => previewRetention(workspace, Number(text), subject.methods.preview));
-  const isValid = /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= mostDays;
+  const isValid = /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= MAX_RETENTION_DAYS;
   const { days, lastRun } = policy;
   return (
     <div className={style.body}>
@@ -225,8 +233,8 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
       )}
       {lastRun && (
         <p>
-          The last run, on {exact(lastRun.startedAt)}, erased {many(Number(lastRun.erased), "customer")}
-          {lastRun.postponed > 0n && ` and left ${number(lastRun.postponed)} for the next run`}.
+          The last run, on {formatExactTime(lastRun.startedAt)}, erased {pluralise(Number(lastRun.erased), "customer")}
+          {lastRun.postponed > 0n && ` and left ${formatNumber(lastRun.postponed)} for the next run`}.
         </p>
       )}
       <div className={style.filters}>
@@ -235,7 +243,9 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
           inputMode="numeric"
           placeholder="e.g. 730"
           value={text}
-          error={text === "" || isValid ? undefined : `Enter a whole number from 1 to ${number(mostDays)}.`}
+          error={
+            text === "" || isValid ? undefined : `Enter a whole number from 1 to ${formatNumber(MAX_RETENTION_DAYS)}.`
+          }
           onChange={({ target }) => setText(target.value.trim())}
         />
       </div>
@@ -244,12 +254,12 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
           {preview.busy ? "Counting…" : "Dry run…"}
         </Button>
         {days > 0 && (
-          <Switch
+          <ConfirmedToggle
             title="Turn off the retention period"
             verb="Turn off"
             done="Retention period turned off"
             text={subject.whenOff}
-            act={(actor) => change(subject.methods.set, { workspace, days: 0, actor })}
+            act={(actor) => callWrite(subject.methods.set, { workspace, days: 0, actor })}
           />
         )}
       </div>
@@ -259,13 +269,13 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
   );
 }
 
-function RetentionPanel({ workspace, subject }: { workspace: string; subject: Subject }) {
+function RetentionPanel({ workspace, subject }: { workspace: string; subject: RetentionSubject }) {
   const read = useRead(subject.methods.get, { workspace });
   return (
     <Panel title={subject.title} flush>
-      <Shown read={read} lines={3}>
+      <ReadResult read={read} lines={3}>
         {(policy) => <Period workspace={workspace} subject={subject} policy={policy} />}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -273,10 +283,10 @@ function RetentionPanel({ workspace, subject }: { workspace: string; subject: Su
 function DownloadsPanel({ workspace }: { workspace: string }) {
   const read = useRead(Downloads.method.getSettings, { workspace });
   const set = (restricted: boolean) => (actor: string) =>
-    change(Downloads.method.setSettings, { workspace, restricted, actor });
+    callWrite(Downloads.method.setSettings, { workspace, restricted, actor });
   return (
     <Panel title="Downloads" flush>
-      <Shown read={read} lines={2}>
+      <ReadResult read={read} lines={2}>
         {({ restricted }) => (
           <div className={style.body}>
             <p>
@@ -287,7 +297,7 @@ function DownloadsPanel({ workspace }: { workspace: string }) {
             </p>
             <div className={style.buttons}>
               {restricted ? (
-                <Switch
+                <ConfirmedToggle
                   title="Allow downloads for everyone"
                   verb="Allow downloads"
                   done="Downloads allowed"
@@ -295,7 +305,7 @@ function DownloadsPanel({ workspace }: { workspace: string }) {
                   act={set(false)}
                 />
               ) : (
-                <Switch
+                <ConfirmedToggle
                   title="Restrict downloads"
                   verb="Restrict downloads"
                   done="Downloads restricted"
@@ -306,7 +316,7 @@ function DownloadsPanel({ workspace }: { workspace: string }) {
             </div>
           </div>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -318,7 +328,7 @@ export default function DataProtection({ workspace }: SectionProps) {
       {mayErase && <RetentionPanel workspace={workspace} subject={customers} />}
       {mayErase && <RetentionPanel workspace={workspace} subject={oldHistory} />}
       <DownloadsPanel workspace={workspace} />
-      <AsCommand>{`sojourn customer retention show --workspace ${workspace}`}</AsCommand>
+      <CliEquivalent>{`sojourn customer retention show --workspace ${workspace}`}</CliEquivalent>
     </>
   );
 }

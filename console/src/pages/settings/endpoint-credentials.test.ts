@@ -9,6 +9,6 @@ test.each([
   ["auth:\n  basic:", "username password url"],
   ["auth: { oauth2: { client_id: a, header: X-Token } }", "client_secret refresh_token url"],
   ['{"auth": {"oauth2": {"grant": "jwt_bearer"}}}', "private_key url"],
-])("%j needs %s", (definition, expected) => {
+])("the endpoint definition %j requires the credentials %s", (definition, expected) => {
   expect(credentialsOf(definition).map(({ name }) => name)).toEqual(expected.split(" "));
 });

@@ -12,21 +12,22 @@ const DESCRIPTIONS = {
 };
 type Name = keyof typeof DESCRIPTIONS;
 
-const at = (value: unknown, key: string): unknown =>
+const propertyOf = (value: unknown, key: string): unknown =>
   typeof value === "object" && value !== null ? Reflect.get(value, key) : undefined;
 
-function needed(auth: unknown): Name[] {
-  const [basic, oauth] = [at(auth, "basic"), at(auth, "oauth2")];
-  if (at(auth, "header") !== undefined) return ["token"];
-  if (basic !== undefined) return (["username", "password"] as const).filter((name) => at(basic, name) === undefined);
+function requiredCredentials(auth: unknown): Name[] {
+  const [basic, oauth] = [propertyOf(auth, "basic"), propertyOf(auth, "oauth2")];
+  if (propertyOf(auth, "header") !== undefined) return ["token"];
+  if (basic !== undefined)
+    return (["username", "password"] as const).filter((name) => propertyOf(basic, name) === undefined);
   if (oauth === undefined) return [];
-  if (at(oauth, "grant") === "jwt_bearer") return ["private_key"];
-  return at(oauth, "grant") === "client_credentials" ? ["client_secret"] : ["client_secret", "refresh_token"];
+  if (propertyOf(oauth, "grant") === "jwt_bearer") return ["private_key"];
+  return propertyOf(oauth, "grant") === "client_credentials" ? ["client_secret"] : ["client_secret", "refresh_token"];
 }
 
 export function credentialsOf(definition: string) {
   // This reads as much as it can of a text that is still being typed.
   const auth: unknown = parseDocument(definition).get("auth");
-  const names: Name[] = [...needed(isMap(auth) ? auth.toJSON() : undefined), "url"];
+  const names: Name[] = [...requiredCredentials(isMap(auth) ? auth.toJSON() : undefined), "url"];
   return names.map((name) => ({ name, description: DESCRIPTIONS[name] }));
 }

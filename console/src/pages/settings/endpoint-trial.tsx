@@ -1,15 +1,25 @@
 // Previews or makes one call of an endpoint, and shows its request and response.
 import { useEffect, useRef, useState } from "react";
-import { change, type EndpointOperation } from "../../api";
+import { callWrite, type EndpointOperation } from "../../api";
 import { Endpoints, TrialOutcome, type TryEndpointResponse } from "../../api/integrations/endpoint-trials";
-import { Button, Dialog, ErrorBox, Notice, Quiet, SelectField, TextArea, TextField, useWrite } from "../../components";
+import {
+  Button,
+  Dialog,
+  ErrorBox,
+  Notice,
+  MutedText,
+  SelectField,
+  TextArea,
+  TextField,
+  useWrite,
+} from "../../components";
 import dialog from "../../components/dialog.module.css";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import style from "./endpoint-trial.module.css";
 import settings from "./settings.module.css";
 
 /** The server's longest deadline, in milliseconds. */
-const WAIT = 60_000;
+const MAX_DEADLINE_MS = 60_000;
 
 const SUMMARIES: Partial<Record<TrialOutcome, string>> = {
   [TrialOutcome.CAPTURED]: "Nothing was sent, because this is a sandbox. The request is in the inbox.",
@@ -91,7 +101,7 @@ export default function TryEndpoint({ workspace, endpoint, operations, close }: 
     const given = operation?.inputs.map(({ name }) => [name, values.get(name) ?? ""] as const);
     const inputs = given ? JSON.stringify(Object.fromEntries(given)) : body;
     const request = { workspace, endpoint, operation: operation?.name, inputs };
-    return change(sends ? Endpoints.method.try : Endpoints.method.preview, request, WAIT);
+    return callWrite(sends ? Endpoints.method.try : Endpoints.method.preview, request, MAX_DEADLINE_MS);
   });
   return (
     <Dialog title={`Try ${endpoint}`} close={close} wide>
@@ -108,7 +118,7 @@ export default function TryEndpoint({ workspace, endpoint, operations, close }: 
               label="Operation"
               hint={operation.description}
               data-first
-              {...bind(operation.name, (chosen) => {
+              {...bindInput(operation.name, (chosen) => {
                 setOperation(operations.find(({ name }) => name === chosen));
                 reset();
               })}
@@ -118,13 +128,13 @@ export default function TryEndpoint({ workspace, endpoint, operations, close }: 
               ))}
             </SelectField>
           ) : (
-            <TextArea code label="Body" hint="A JSON object." rows={4} data-first {...bind(body, setBody)} />
+            <TextArea code label="Body" hint="A JSON object." rows={4} data-first {...bindInput(body, setBody)} />
           )}
           {operation?.inputs.map(({ name, description, type, optional }) => {
             const field = {
               label: optional ? `${name} (optional)` : name,
               hint: description,
-              ...bind(values.get(name) ?? "", (value) => setValues(new Map(values).set(name, value))),
+              ...bindInput(values.get(name) ?? "", (value) => setValues(new Map(values).set(name, value))),
             };
             return type === "list" || type === "map" ? (
               <TextArea
@@ -138,7 +148,7 @@ export default function TryEndpoint({ workspace, endpoint, operations, close }: 
               <TextField key={name} {...field} />
             );
           })}
-          <Quiet>Sending makes a real request, except in a sandbox. Secrets are never shown.</Quiet>
+          <MutedText>Sending makes a real request, except in a sandbox. Secrets are never shown.</MutedText>
           {error && <ErrorBox error={error} />}
           {data && <Outcome tried={data} />}
         </div>

@@ -1,9 +1,9 @@
 // The dialogs that create, edit and delete an endpoint.
 import { type ComponentProps, useState } from "react";
-import { Decision, TextArea, TextField, useWho } from "../../components";
-import { change, type Endpoint, Journeys, refreshAll } from "../../api";
+import { ConfirmDialog, TextArea, TextField, useActorFields } from "../../components";
+import { callWrite, type Endpoint, Journeys, refreshAll } from "../../api";
 import { useSecretFields } from "../../api/integrations/secrets";
-import { draftOf, hasSecret, SecretField } from "../../components/secret-field";
+import { secretDraftOf, hasSecret, SecretField } from "../../components/secret-field";
 import { CredentialFields, draftFor, draftsOf, locateCredentials } from "./credentials";
 import { credentialsOf } from "./endpoint-credentials";
 import style from "./settings.module.css";
@@ -34,11 +34,11 @@ interface PutProps {
 }
 
 export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(endpoint?.name ?? "");
   const [url, setUrl] = useState(endpoint?.url ?? "");
   const secrets = useSecretFields(workspace);
-  const [signing, setSigning] = useState(draftOf(endpoint?.secretEnv, endpoint?.secretFile));
+  const [signing, setSigning] = useState(secretDraftOf(endpoint?.secretEnv, endpoint?.secretFile));
   const [values, setValues] = useState<Record<string, string>>(
     Object.fromEntries(limits.map(([key]) => [key, endpoint && endpoint[key] !== 0 ? String(endpoint[key]) : ""])),
   );
@@ -62,11 +62,11 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
       ...chosen,
     };
     const request = { workspace, endpoint: next, actor: who.actor() };
-    warn((await change(Journeys.method.putEndpoint, request).finally(refreshAll)).warnings);
+    warn((await callWrite(Journeys.method.putEndpoint, request).finally(refreshAll)).warnings);
     await saving.finish();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={endpoint ? `Edit ${endpoint.name}` : "New endpoint"}
       verb={endpoint ? "Save endpoint" : "Create endpoint"}
       ready={name.trim() !== "" && /^https?:\/\/./.test(url.trim())}
@@ -124,15 +124,16 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
           ))}
         </div>
       </details>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function DeleteEndpoint({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
-  const who = useWho({ why: false });
-  const act = () => change(Journeys.method.deleteEndpoint, { workspace, name, actor: who.actor() }).finally(refreshAll);
+  const who = useActorFields({ why: false });
+  const act = () =>
+    callWrite(Journeys.method.deleteEndpoint, { workspace, name, actor: who.actor() }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${name}`}
       verb="Delete endpoint"
       danger
@@ -143,6 +144,6 @@ export function DeleteEndpoint({ workspace, name, close }: { workspace: string; 
     >
       <p>Webhooks to this endpoint will fail. You can’t delete an endpoint that a journey uses.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

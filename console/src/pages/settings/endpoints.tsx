@@ -1,8 +1,19 @@
 import { lazy, Suspense, useState } from "react";
-import { go, OutsideLink, type WorkspaceRoute } from "../../routing";
-import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag } from "../../components";
-import { number } from "../../format/numbers";
-import { at as atTime } from "../../format/times";
+import { navigate, OutsideLink, type WorkspaceRoute } from "../../routing";
+import {
+  CliEquivalent,
+  Button,
+  type Column,
+  EmptyState,
+  Notice,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+  Tag,
+} from "../../components";
+import { formatNumber } from "../../format/numbers";
+import { formatTimePhrase } from "../../format/times";
 import { Breaker, type Endpoint, type EndpointState, Journeys, useRead } from "../../api";
 import { awaitsRestoreDecision } from "../../api/core/legacy";
 import { DeleteEndpoint, PutEndpoint } from "./endpoint";
@@ -11,8 +22,8 @@ import style from "./settings.module.css";
 
 const TryEndpoint = lazy(() => import("./endpoint-trial"));
 
-const moment = (time: bigint) => atTime(time).replace(/^on /, "");
-const isResting = (state: EndpointState | undefined) => state !== undefined && state.breaker !== Breaker.CLOSED;
+const formatTime = (time: bigint) => formatTimePhrase(time).replace(/^on /, "");
+const isBreakerTripped = (state: EndpointState | undefined) => state !== undefined && state.breaker !== Breaker.CLOSED;
 
 export function StateTag({ state }: { state: EndpointState | undefined }) {
   if (!state || (state.breaker === Breaker.CLOSED && state.failures === 0)) {
@@ -25,17 +36,17 @@ export function StateTag({ state }: { state: EndpointState | undefined }) {
   }
   const closed = state.breaker === Breaker.CLOSED;
   const details = [
-    ...(state.failingSince === undefined ? [] : [`since ${moment(state.failingSince)}`]),
+    ...(state.failingSince === undefined ? [] : [`since ${formatTime(state.failingSince)}`]),
     // After a restore, saving could send data to a receiver that was removed on purpose.
     ...(state.disabled && !awaitsRestoreDecision(state) ? ["save it again to resume deliveries"] : []),
-    ...(state.openUntil === undefined ? [] : [`next attempt ${moment(state.openUntil)}`]),
+    ...(state.openUntil === undefined ? [] : [`next attempt ${formatTime(state.openUntil)}`]),
   ];
   return (
     <span>
       <Tag tone={closed ? "warn" : "bad"} icon="warning">
         {state.disabled ? "disabled" : closed ? "intermittent failures" : "not responding"}
       </Tag>{" "}
-      <Quiet>{[state.error, ...details].filter((part) => part !== "").join(" · ")}</Quiet>
+      <MutedText>{[state.error, ...details].filter((part) => part !== "").join(" · ")}</MutedText>
     </span>
   );
 }
@@ -52,7 +63,12 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
     { key: "name", title: "Name", main: true, render: ({ name }) => name },
     { key: "url", title: "URL", render: ({ url }) => <OutsideLink url={url} /> },
     { key: "state", title: "Status", render: ({ name }) => <StateTag state={stateOf(name)} /> },
-    { key: "waiting", title: "Waiting", number: true, render: ({ name }) => number(stateOf(name)?.waiting ?? 0n) },
+    {
+      key: "waiting",
+      title: "Waiting",
+      number: true,
+      render: ({ name }) => formatNumber(stateOf(name)?.waiting ?? 0n),
+    },
     {
       key: "deeds",
       title: "Actions",
@@ -62,7 +78,7 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
           <Button
             small
             aria-pressed={at === endpoint.name}
-            onClick={() => go({ ...place, at: at === endpoint.name ? undefined : endpoint.name })}
+            onClick={() => navigate({ ...place, at: at === endpoint.name ? undefined : endpoint.name })}
           >
             Failed actions
           </Button>
@@ -95,10 +111,12 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
           </Button>
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ endpoints }) =>
             endpoints.length === 0 ? (
-              <Empty title="No endpoints yet">An endpoint is a named URL that journeys send webhooks to.</Empty>
+              <EmptyState title="No endpoints yet">
+                An endpoint is a named URL that journeys send webhooks to.
+              </EmptyState>
             ) : (
               <Table
                 caption="Endpoints"
@@ -109,14 +127,14 @@ export function Endpoints({ place }: { place: Extract<WorkspaceRoute, { page: "s
               />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {at !== undefined && <FailedActions workspace={workspace} endpoint={at} />}
-      <AsCommand>sojourn endpoint list</AsCommand>
+      <CliEquivalent>sojourn endpoint list</CliEquivalent>
       {form && (
         <PutEndpoint
           {...form}
-          rests={isResting(stateOf(form.endpoint?.name ?? ""))}
+          rests={isBreakerTripped(stateOf(form.endpoint?.name ?? ""))}
           workspace={workspace}
           close={() => setForm(undefined)}
           warn={setWarnings}

@@ -1,11 +1,11 @@
 // Erases the customers in a file of identifiers: a dry run first, then a result for each row.
 import { useEffect, useRef, useState } from "react";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { RecordScope } from "../../api/customers/privacy";
 import { eraseRow, ErasureLists, type ErasureRow, RowOutcome } from "../../api/customers/retention";
 import {
   Button,
-  Check,
+  Checkbox,
   type Column,
   Dialog,
   ErrorBox,
@@ -14,15 +14,15 @@ import {
   Tag,
   TextField,
   type Tone,
-  useWho,
+  useActorFields,
   useWrite,
 } from "../../components";
-import { Failed, refusal } from "../../format/api-error";
-import { many, number } from "../../format/numbers";
-import { sentence } from "../../format/states";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { pluralise, formatNumber } from "../../format/numbers";
+import { toSentence } from "../../format/states";
 import style from "./access.module.css";
 
-const mostBytes = 8 * 1024 * 1024;
+const MAX_FILE_BYTES = 8 * 1024 * 1024;
 const rowsAtOnce = 4;
 
 interface Result {
@@ -52,7 +52,7 @@ const columns: Column<Result>[] = [
   {
     key: "line",
     title: "Line",
-    render: ({ row }) => number(row.line),
+    render: ({ row }) => formatNumber(row.line),
     saved: [["Line", ({ row }) => Number(row.line)]],
   },
   {
@@ -74,7 +74,7 @@ const columns: Column<Result>[] = [
   {
     key: "detail",
     title: "Details",
-    render: ({ detail }) => <span className={style.cell}>{detail && sentence(detail)}</span>,
+    render: ({ detail }) => <span className={style.cell}>{detail && toSentence(detail)}</span>,
     saved: [["Details", ({ detail }) => detail]],
   },
 ];
@@ -101,7 +101,7 @@ async function resultOf(row: ErasureRow, request: Parameters<typeof eraseRow>[0]
 }
 
 export default function EraseFile({ workspace, close }: { workspace: string; close: () => void }) {
-  const who = useWho();
+  const who = useActorFields();
   const [file, setFile] = useState<File>();
   const [options, setOptions] = useState({ column: "", identifier: "", keyOnly: false });
   const [progress, setProgress] = useState<{ results: Result[]; total: number; notes: string[] }>();
@@ -119,10 +119,10 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
     if (dryRun) {
       setProgress(undefined);
       const content = await file?.arrayBuffer().catch(() => undefined);
-      if (!content) throw new Failed(refusal("The file could not be read", "Select it again."));
+      if (!content) throw new OperationError(localRefusal("The file could not be read", "Select it again."));
       const names = { column: options.column.trim(), identifier: options.identifier.trim() };
       const request = { workspace, file: new Uint8Array(content), ...names };
-      checked.current = await change(ErasureLists.method.read, request, 60_000);
+      checked.current = await callWrite(ErasureLists.method.read, request, 60_000);
     }
     const { rows, notes } = checked.current;
     const scope = options.keyOnly ? RecordScope.KEY_ONLY : RecordScope.UNSPECIFIED;
@@ -154,7 +154,7 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
   const results = progress?.results ?? [];
   const counted = (outcome: RowOutcome) => results.filter((result) => result.outcome === outcome).length;
   const [due, doubtful] = [counted(RowOutcome.WOULD_ERASE), results.filter(({ tone }) => tone === "warn").length];
-  const tooLarge = file !== undefined && file.size > mostBytes;
+  const tooLarge = file !== undefined && file.size > MAX_FILE_BYTES;
   const isChecked = run.done && run.input === true;
   return (
     <Dialog title="Erase from a file" close={close} wide>
@@ -187,7 +187,7 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
             onChange={({ target }) => edit({ identifier: target.value })}
           />
         </div>
-        <Check
+        <Checkbox
           label="Match customer keys and linked identifiers only"
           hint="Much faster in a large workspace, but misses customers who have the value as an attribute."
           checked={options.keyOnly}
@@ -197,19 +197,20 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
         {who.fields}
         {run.error && <ErrorBox error={run.error} />}
         {progress?.notes.map((note) => (
-          <p key={note}>{sentence(note)}</p>
+          <p key={note}>{toSentence(note)}</p>
         ))}
         {progress && run.busy && (
           <p role="status">
-            {number(results.length)} of {many(progress.total, "row")} done. Closing this dialog stops the rest.
+            {formatNumber(results.length)} of {pluralise(progress.total, "row")} done. Closing this dialog stops the
+            rest.
           </p>
         )}
         {run.done && (
           <Notice tone={isChecked || doubtful > 0 ? "warn" : "good"}>
             {isChecked
-              ? `${many(due, "row")} will be erased. This cannot be undone, even from a backup.`
-              : `${many(counted(RowOutcome.ERASED), "row")} erased.`}
-            {doubtful > 0 && ` ${many(doubtful, "row needs", "rows need")} attention.`}
+              ? `${pluralise(due, "row")} will be erased. This cannot be undone, even from a backup.`
+              : `${pluralise(counted(RowOutcome.ERASED), "row")} erased.`}
+            {doubtful > 0 && ` ${pluralise(doubtful, "row needs", "rows need")} attention.`}
           </Notice>
         )}
         <div className={style.buttons}>

@@ -1,31 +1,31 @@
 // The receipts of erased customers.
 import { Fragment, useState } from "react";
-import { go } from "../../routing";
-import { change, refreshAll, useRead } from "../../api";
-import { identifierOf } from "../../api/customers/customers";
+import { navigate } from "../../routing";
+import { callWrite, refreshAll, useRead } from "../../api";
+import { parseIdentifier } from "../../api/customers/customers";
 import { type Erasure, ErasureState, Privacy } from "../../api/customers/privacy";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
-  Check,
+  Checkbox,
   type Column,
-  Decision,
+  ConfirmDialog,
   Dialog,
-  Empty,
+  EmptyState,
   Notice,
   Pager,
   Panel,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   TextField,
   Time,
   type Tone,
   usePager,
-  useWho,
+  useActorFields,
 } from "../../components";
-import { list, many, number } from "../../format/numbers";
-import { exact } from "../../format/times";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
+import { formatExactTime } from "../../format/times";
 import style from "./access.module.css";
 import EraseFile from "./erase-file";
 import type { SectionProps } from "./sections";
@@ -38,56 +38,63 @@ const states: Record<ErasureState, [string, Tone]> = {
   [ErasureState.COMPLETE]: ["Complete", "good"],
 };
 
-function State({ state }: { state: ErasureState }) {
+function StateTag({ state }: { state: ErasureState }) {
   const [text, tone] = states[state];
   return <Tag tone={tone}>{text}</Tag>;
 }
 
-const timeOf = (at?: bigint) => (at === undefined ? "" : exact(at));
+const timeOf = (at?: bigint) => (at === undefined ? "" : formatExactTime(at));
 
-function purgeOf({ purgedAt, removed, problem }: Erasure["nodes"][number], due: bigint) {
-  if (purgedAt !== undefined) return `Purged ${exact(purgedAt)}`;
+function describePurge({ purgedAt, removed, problem }: Erasure["nodes"][number], due: bigint) {
+  if (purgedAt !== undefined) return `Purged ${formatExactTime(purgedAt)}`;
   if (removed) return "Removed before it had purged";
-  return problem === "" ? `Purge due ${exact(due)}` : `Not purged: ${problem}`;
+  return problem === "" ? `Purge due ${formatExactTime(due)}` : `Not purged: ${problem}`;
 }
 
-function factsOf(erasure: Erasure): [string, string][] {
+function receiptFacts(erasure: Erasure): [string, string][] {
   const { identifiers, executions, signals, destinations, confirmed, pseudonym } = erasure;
-  const covered = [many(identifiers, "identifier"), many(executions, "execution"), many(Number(signals), "signal")];
+  const covered = [
+    pluralise(identifiers, "identifier"),
+    pluralise(executions, "execution"),
+    pluralise(Number(signals), "signal"),
+  ];
   return [
-    ["Requested", `${exact(erasure.requestedAt)} by ${erasure.actor}`],
+    ["Requested", `${formatExactTime(erasure.requestedAt)} by ${erasure.actor}`],
     ["Reason", erasure.reason],
     erasure.inactiveBefore === undefined
       ? ["Pseudonym", pseudonym]
-      : ["Customers", `${number(erasure.customers)} with no activity since ${exact(erasure.inactiveBefore)}`],
-    ["Covers", pseudonym === "" ? "All customers of the workspace" : list(covered)],
+      : [
+          "Customers",
+          `${formatNumber(erasure.customers)} with no activity since ${formatExactTime(erasure.inactiveBefore)}`,
+        ],
+    ["Covers", pseudonym === "" ? "All customers of the workspace" : formatList(covered)],
     ["Erased", timeOf(erasure.erasedAt)],
     ...erasure.nodes.map((node): [string, string] => [
       `Node ${node.node}${node.name && ` (${node.name})`}`,
-      purgeOf(node, erasure.purgeBy),
+      describePurge(node, erasure.purgeBy),
     ]),
     ...erasure.backupLocations.map(({ place, recordedAt }): [string, string] => [
       "Backups",
       `${place}: ${recordedAt === undefined ? "not recorded there yet" : "restores omit the customer"}`,
     ]),
     ["In backups until", timeOf(erasure.backupsUntil)],
-    ["Data was sent to", destinations.length > 0 ? `${list(destinations)}. Erase the customer there too.` : ""],
+    ["Data was sent to", destinations.length > 0 ? `${formatList(destinations)}. Erase the customer there too.` : ""],
     ["Confirmed", confirmed ? `${confirmed.actor}: ${confirmed.reason}` : ""],
     ["Completed", timeOf(erasure.completedAt)],
   ];
 }
 
-function Confirm({ erasure, close }: { erasure: Erasure; close: () => void }) {
-  const who = useWho({ why: "What you did" });
+function ConfirmErasureDialog({ erasure, close }: { erasure: Erasure; close: () => void }) {
+  const who = useActorFields({ why: "What you did" });
   const [forgetLocations, setForget] = useState(false);
   const { workspace, id, todo, backupLocations } = erasure;
   const confirm = async () => {
     const request = { workspace, id, forgetLocations, actor: who.actor(), reason: who.reason };
-    await change(Privacy.method.confirmErasure, request);
+    await callWrite(Privacy.method.confirmErasure, request);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Complete the erasure"
       verb="Confirm"
       needs={who.needs}
@@ -102,14 +109,14 @@ function Confirm({ erasure, close }: { erasure: Erasure; close: () => void }) {
       </ul>
       {who.fields}
       {backupLocations.some(({ recordedAt }) => recordedAt === undefined) && (
-        <Check
+        <Checkbox
           label="These backup locations no longer exist"
           hint="Later erasures will skip them."
           checked={forgetLocations}
           onChange={({ target }) => setForget(target.checked)}
         />
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -117,20 +124,20 @@ function Receipt({ workspace, id, close }: { workspace: string; id: string; clos
   const read = useRead(Privacy.method.getErasure, { workspace, id }, { every: 2_000 });
   const [confirming, setConfirming] = useState(false);
   const current = read.data?.erasure;
-  if (confirming && current) return <Confirm erasure={current} close={() => setConfirming(false)} />;
+  if (confirming && current) return <ConfirmErasureDialog erasure={current} close={() => setConfirming(false)} />;
   return (
     <Dialog title={`Receipt ${id}`} close={close} wide>
       <div className={style.body}>
-        <Shown read={read} lines={6}>
+        <ReadResult read={read} lines={6}>
           {({ erasure }) =>
             erasure && (
               <>
                 <dl className={style.facts}>
                   <dt>State</dt>
                   <dd>
-                    <State state={erasure.state} />
+                    <StateTag state={erasure.state} />
                   </dd>
-                  {factsOf(erasure).map(
+                  {receiptFacts(erasure).map(
                     ([name, value]) =>
                       value && (
                         <Fragment key={`${name} ${value}`}>
@@ -151,14 +158,14 @@ function Receipt({ workspace, id, close }: { workspace: string; id: string; clos
               </>
             )
           }
-        </Shown>
+        </ReadResult>
       </div>
     </Dialog>
   );
 }
 
 /** Opens the page from which a person is exported or erased, which exists even if the address is nobody's key. */
-function Request({ workspace }: { workspace: string }) {
+function PrivacyRequest({ workspace }: { workspace: string }) {
   const [text, setText] = useState("");
   const [hasFile, setHasFile] = useState(false);
   return (
@@ -172,7 +179,7 @@ function Request({ workspace }: { workspace: string }) {
         className={style.body}
         onSubmit={(event) => {
           event.preventDefault();
-          go({ workspace, page: "customer", customer: identifierOf(text) });
+          navigate({ workspace, page: "customer", customer: parseIdentifier(text) });
         }}
       >
         <TextField
@@ -193,7 +200,7 @@ function Request({ workspace }: { workspace: string }) {
 export default function Erasures({ place, workspace }: SectionProps) {
   const pager = usePager(workspace);
   const read = useRead(Privacy.method.listErasures, { workspace, pageSize: 50, pageToken: pager.token });
-  const show = (at?: string) => go({ ...place, at }, true);
+  const show = (at?: string) => navigate({ ...place, at }, true);
   const columns: Column<Erasure>[] = [
     { key: "at", title: "Requested", render: ({ requestedAt }) => <Time at={requestedAt} /> },
     {
@@ -203,7 +210,7 @@ export default function Erasures({ place, workspace }: SectionProps) {
       render: ({ reason }) => <span className={style.cell}>{reason}</span>,
     },
     { key: "who", title: "Who", render: ({ actor }) => actor },
-    { key: "state", title: "State", render: ({ state }) => <State state={state} /> },
+    { key: "state", title: "State", render: ({ state }) => <StateTag state={state} /> },
     {
       key: "open",
       title: "Receipt",
@@ -217,22 +224,22 @@ export default function Erasures({ place, workspace }: SectionProps) {
   ];
   return (
     <>
-      <Request workspace={workspace} />
+      <PrivacyRequest workspace={workspace} />
       <Panel title="Erasures" flush>
-        <Shown read={read} lines={4}>
+        <ReadResult read={read} lines={4}>
           {({ erasures, nextPageToken }) => (
             <>
               {erasures.length === 0 ? (
-                <Empty title="No customer has been erased">The receipt of each erasure appears here.</Empty>
+                <EmptyState title="No customer has been erased">The receipt of each erasure appears here.</EmptyState>
               ) : (
                 <Table caption="Erasures" columns={columns} rows={erasures} keyOf={({ id }) => id} />
               )}
               <Pager pager={pager} next={nextPageToken} />
             </>
           )}
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>{`sojourn customer erasures --workspace ${workspace}`}</AsCommand>
+      <CliEquivalent>{`sojourn customer erasures --workspace ${workspace}`}</CliEquivalent>
       {place.at !== undefined && <Receipt workspace={workspace} id={place.at} close={() => show()} />}
     </>
   );

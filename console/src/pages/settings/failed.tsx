@@ -5,19 +5,27 @@ import {
   batchLimit,
   Button,
   type Column,
-  Decision,
-  Empty,
+  ConfirmDialog,
+  EmptyState,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Time,
   useBatch,
-  useWho,
+  useActorFields,
 } from "../../components";
-import { many, number } from "../../format/numbers";
+import { pluralise, formatNumber } from "../../format/numbers";
 
-import { change, type Execution, Executions, type FailedInfo, listExecutions, refreshAll, useAnswer } from "../../api";
+import {
+  callWrite,
+  type Execution,
+  Executions,
+  type FailedInfo,
+  listExecutions,
+  refreshAll,
+  useApiQuery,
+} from "../../api";
 import { type Titles, useTitles } from "../../api/journeys/titles";
 import style from "./settings.module.css";
 
@@ -36,18 +44,18 @@ interface SettleProps {
   close: () => void;
 }
 
-function SettleAll({ workspace, rows, skip, close }: SettleProps) {
-  const who = useWho({ optional: !skip });
+function RetryOrSkipAll({ workspace, rows, skip, close }: SettleProps) {
+  const who = useActorFields({ optional: !skip });
   const items = rows.map((item) => ({ item, key: keyOf(item), label: customerOf(item) }));
   const { act, results } = useBatch(items, ({ execution, action }, id) => {
     const reason = who.reason || "retried from the console";
     const command = { execution: { workspace, id: execution.id }, id, actor: who.actor(), reason };
     const request = { command, action: action.number };
-    return skip ? change(Executions.method.skipAction, request) : change(Executions.method.retryAction, request);
+    return skip ? callWrite(Executions.method.skipAction, request) : callWrite(Executions.method.retryAction, request);
   });
-  const what = many(rows.length, "failed action");
+  const what = pluralise(rows.length, "failed action");
   return (
-    <Decision
+    <ConfirmDialog
       title={`${skip ? "Skip" : "Retry"} ${what}`}
       verb={`${skip ? "Skip" : "Retry"} ${what}`}
       danger={skip}
@@ -63,7 +71,7 @@ function SettleAll({ workspace, rows, skip, close }: SettleProps) {
       </p>
       {who.fields}
       {results}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -76,12 +84,12 @@ const columnsOf = (titles: Titles): Column<Row>[] => [
   },
   { key: "journey", title: "Journey", render: ({ execution }) => titles.journey(execution.journey) },
   { key: "error", title: "Error", render: ({ action }) => action.error },
-  { key: "attempts", title: "Attempts", number: true, render: ({ action }) => number(action.attempts) },
+  { key: "attempts", title: "Attempts", number: true, render: ({ action }) => formatNumber(action.attempts) },
   { key: "at", title: "Last attempt", render: ({ action }) => <Time at={action.at} /> },
 ];
 
 export function FailedActions({ workspace, endpoint }: { workspace: string; endpoint: string }) {
-  const read = useAnswer(["incidents", workspace], (signal) =>
+  const read = useApiQuery(["incidents", workspace], (signal) =>
     listExecutions(workspace, { incident: ["yes"] }, 1_000, undefined, signal),
   );
   const titles = useTitles(workspace);
@@ -92,7 +100,11 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
   );
   const some = rows.slice(0, batchLimit);
   const what =
-    rows.length > batchLimit ? `the first ${batchLimit}` : rows.length === 1 ? "it" : `all ${number(rows.length)}`;
+    rows.length > batchLimit
+      ? `the first ${batchLimit}`
+      : rows.length === 1
+        ? "it"
+        : `all ${formatNumber(rows.length)}`;
   return (
     <Panel
       title={`Failed actions on ${endpoint}`}
@@ -100,7 +112,7 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
       beside={
         rows.length > 0 && (
           <span className={style.buttons}>
-            {more && <Quiet>from the first 1,000 incidents</Quiet>}
+            {more && <MutedText>from the first 1,000 incidents</MutedText>}
             <Button needs="executions.act" small onClick={() => setSettling({ skip: false, rows: some })}>
               Retry {what}…
             </Button>
@@ -111,16 +123,16 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
         )
       }
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {() =>
           rows.length === 0 ? (
-            <Empty title="No failed actions">Actions that are still being retried aren’t listed.</Empty>
+            <EmptyState title="No failed actions">Actions that are still being retried aren’t listed.</EmptyState>
           ) : (
             <Table caption="Failed actions" columns={columnsOf(titles)} rows={rows} keyOf={keyOf} />
           )
         }
-      </Shown>
-      {settling && <SettleAll {...settling} workspace={workspace} close={() => setSettling(undefined)} />}
+      </ReadResult>
+      {settling && <RetryOrSkipAll {...settling} workspace={workspace} close={() => setSettling(undefined)} />}
     </Panel>
   );
 }

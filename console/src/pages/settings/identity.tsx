@@ -3,24 +3,24 @@ import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
 import {
   Button,
-  Check,
+  Checkbox,
   type Column,
-  Command,
-  Decision,
-  Empty,
+  CopyableCommand,
+  ConfirmDialog,
+  EmptyState,
   Notice,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   TextArea,
   TextField,
   Time,
-  useWho,
+  useActorFields,
 } from "../../components";
-import { many } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { change, type IdentityConflict, identifierOf, refreshAll } from "../../api";
+import { pluralise } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { callWrite, type IdentityConflict, parseIdentifier, refreshAll } from "../../api";
 import { identifierText, type IdentitySettings, Linking, useConflicts, useIdentity } from "../../api/customers/linking";
 import { useCan } from "../../api/access/can";
 import style from "./settings.module.css";
@@ -32,22 +32,31 @@ interface EditProps {
   close: () => void;
 }
 
-function Edit({ workspace, saved, warn, close }: EditProps) {
-  const who = useWho({ why: false });
+function EditDialog({ workspace, saved, warn, close }: EditProps) {
+  const who = useActorFields({ why: false });
   const [added, setAdded] = useState("");
   const [shared, setShared] = useState<readonly string[]>(saved?.shared ?? []);
   const [ignored, setIgnored] = useState(saved?.ignored.map(identifierText).join("\n") ?? "");
   const names = [...new Set([...(saved?.names ?? []), ...added.split(/[\s,]+/).filter((name) => name !== "")])];
   const save = async () => {
     const lines = ignored.split("\n").filter((line) => line.trim() !== "");
-    const settings = { names, shared: names.filter((name) => shared.includes(name)), ignored: lines.map(identifierOf) };
-    const { warnings, lagging } = await change(Linking.method.putSettings, { workspace, settings, actor: who.actor() });
-    const waiting = lagging.length > 0 ? [`the settings have not reached ${many(lagging.length, "shard")} yet`] : [];
+    const settings = {
+      names,
+      shared: names.filter((name) => shared.includes(name)),
+      ignored: lines.map(parseIdentifier),
+    };
+    const { warnings, lagging } = await callWrite(Linking.method.putSettings, {
+      workspace,
+      settings,
+      actor: who.actor(),
+    });
+    const waiting =
+      lagging.length > 0 ? [`the settings have not reached ${pluralise(lagging.length, "shard")} yet`] : [];
     warn([...warnings, ...waiting]);
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Linked identifiers"
       verb="Save identifiers"
       needs={[...(names.length === 0 ? ["an identifier"] : []), ...who.needs]}
@@ -68,7 +77,7 @@ function Edit({ workspace, saved, warn, close }: EditProps) {
         <fieldset className={style.names}>
           <legend>Shared by several people, like a family’s browser</legend>
           {names.slice(1).map((name) => (
-            <Check
+            <Checkbox
               key={name}
               label={name}
               checked={shared.includes(name)}
@@ -88,7 +97,7 @@ function Edit({ workspace, saved, warn, close }: EditProps) {
         onChange={({ target }) => setIgnored(target.value)}
       />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -118,13 +127,15 @@ function Conflicts({ workspace }: { workspace: string }) {
         </Button>
       }
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ conflicts, more }) =>
           conflicts.length === 0 ? (
-            <Empty title="No conflicts">An identifier appears here when it is sent for two different people.</Empty>
+            <EmptyState title="No conflicts">
+              An identifier appears here when it is sent for two different people.
+            </EmptyState>
           ) : (
             <div className={style.section}>
-              <Quiet>If two of these customers are one person, open either and merge them.</Quiet>
+              <MutedText>If two of these customers are one person, open either and merge them.</MutedText>
               <Table
                 caption="Conflicts"
                 columns={conflictColumns}
@@ -133,14 +144,14 @@ function Conflicts({ workspace }: { workspace: string }) {
               />
               {more && (
                 <>
-                  <Quiet>There may be more. This command lists them all:</Quiet>
-                  <Command>{`sojourn identity conflicts --workspace ${workspace}`}</Command>
+                  <MutedText>There may be more. This command lists them all:</MutedText>
+                  <CopyableCommand>{`sojourn identity conflicts --workspace ${workspace}`}</CopyableCommand>
                 </>
               )}
             </div>
           )
         }
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }
@@ -173,7 +184,7 @@ export function Identity({ workspace }: { workspace: string }) {
           )
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ settings }) =>
             settings ? (
               <div className={style.section}>
@@ -183,14 +194,14 @@ export function Identity({ workspace }: { workspace: string }) {
                   rows={settings.names}
                   keyOf={String}
                 />
-                <Quiet>
+                <MutedText>
                   A signal with several of these identifiers merges their customers. This command counts those that
                   earlier signals left unlinked, and links them if you add --yes:
-                </Quiet>
-                <Command>{`sojourn identity backfill --workspace ${workspace}`}</Command>
+                </MutedText>
+                <CopyableCommand>{`sojourn identity backfill --workspace ${workspace}`}</CopyableCommand>
               </div>
             ) : (
-              <Empty
+              <EmptyState
                 title="Identifiers are not linked"
                 action={
                   <Button needs="workspace.write" look="primary" onClick={() => setEditing(true)}>
@@ -200,18 +211,18 @@ export function Identity({ workspace }: { workspace: string }) {
               >
                 Your website, mailer and CRM may each know a person by a different identifier. Link them to get one
                 customer with one timeline.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {warnings.map((warning) => (
         <Notice key={warning} tone="warn">
-          {sentence(warning)}
+          {toSentence(warning)}
         </Notice>
       ))}
       {saved && seesCustomers && <Conflicts workspace={workspace} />}
-      {editing && <Edit workspace={workspace} saved={saved} warn={setWarnings} close={() => setEditing(false)} />}
+      {editing && <EditDialog workspace={workspace} saved={saved} warn={setWarnings} close={() => setEditing(false)} />}
     </div>
   );
 }

@@ -1,8 +1,8 @@
 // The dialogs that connect, update and remove an integration.
 import { useState } from "react";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { type Integration, IntegrationParts, Integrations, type Preset } from "../../api/integrations/integrations";
-import { Check, Decision, Quiet, TextArea, TextField, useWho } from "../../components";
+import { Checkbox, ConfirmDialog, MutedText, TextArea, TextField, useActorFields } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
 import { CredentialFields, draftFor, draftsOf, labelOf, locateCredentials } from "./credentials";
@@ -28,11 +28,11 @@ function nameProblem(name: string, taken: readonly string[]): string | undefined
 }
 
 /** Replaces each `${name}` for which there is a value. */
-const fill = (text: string, values: ReadonlyMap<string, string>) =>
+const fillPlaceholders = (text: string, values: ReadonlyMap<string, string>) =>
   text.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => values.get(name) || name.toUpperCase());
 
 export function PutIntegration({ workspace, preset, integration, taken, close, saved }: PutProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(
     integration?.name ?? (taken.includes(preset.name) ? `${preset.name}_2` : preset.name),
   );
@@ -58,7 +58,7 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
     });
   const values = new Map<string, string>();
   for (const setting of preset.settings)
-    values.set(setting.name, settings[setting.name]?.trim() || fill(setting.default ?? "", values));
+    values.set(setting.name, settings[setting.name]?.trim() || fillPlaceholders(setting.default ?? "", values));
   // Defaults that others are derived from, such as a region, are too important to hide.
   const prominent = used.filter((setting) => required.includes(setting) || setting === preset.settings[0]);
   const problem = integration ? undefined : nameProblem(name, taken);
@@ -72,7 +72,7 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
   const act = async () => {
     const only = incoming ? IntegrationParts.INCOMING : IntegrationParts.OUTGOING;
     const saving = secrets.begin(name, who.actor());
-    const response = await change(Integrations.method.put, {
+    const response = await callWrite(Integrations.method.put, {
       workspace,
       name,
       preset: preset.name,
@@ -91,13 +91,13 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
       key={setting.name}
       label={labelOf(setting.name)}
       hint={setting.description}
-      placeholder={fill(setting.default ?? "", values)}
+      placeholder={fillPlaceholders(setting.default ?? "", values)}
       value={settings[setting.name] ?? ""}
       onChange={({ target }) => setSettings({ ...settings, [setting.name]: target.value })}
     />
   );
   return (
-    <Decision
+    <ConfirmDialog
       title={integration ? `Edit ${name}` : `Connect ${preset.title}`}
       verb={integration ? "Save integration" : "Connect"}
       wide
@@ -119,12 +119,12 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
       )}
       {preset.incoming && preset.outgoing && (
         <div className={style.inline}>
-          <Check
+          <Checkbox
             label={`Receive signals from ${preset.title}`}
             checked={incoming}
             onChange={({ target }) => setIncoming(target.checked)}
           />
-          <Check
+          <Checkbox
             label={`Call ${preset.title} from journeys`}
             checked={outgoing}
             onChange={({ target }) => setOutgoing(target.checked)}
@@ -134,11 +134,11 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
       {prominent.length > 0 && <div className={style.pair}>{prominent.map(settingField)}</div>}
       {credentials.length > 0 && (
         <>
-          <Quiet>
+          <MutedText>
             {secrets.unavailable
               ? `Secrets can’t be entered here: ${secrets.unavailable.replaceAll("`", "")}. Until then, name a file in this workspace’s secrets directory.`
               : "Secrets that you enter here are stored encrypted, and nobody can view them afterwards."}
-          </Quiet>
+          </MutedText>
           <CredentialFields needed={credentials} secrets={secrets} drafts={drafts} set={setDrafts} />
         </>
       )}
@@ -164,7 +164,7 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
                 label="Base URL"
                 hint="Set this to use a sandbox or a proxy."
                 inputMode="url"
-                placeholder={fill(preset.url, values)}
+                placeholder={fillPlaceholders(preset.url, values)}
                 value={url}
                 onChange={({ target }) => setUrl(target.value)}
               />
@@ -172,13 +172,13 @@ export function PutIntegration({ workspace, preset, integration, taken, close, s
           </div>
         </details>
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 const fileNames = ["preset", "endpoint", "hook", "signals"] as const;
 
-const pairsIn = (text: string) =>
+const parsePairs = (text: string) =>
   Object.fromEntries(
     [...text.matchAll(/^\s*([^=\s]+)\s*=(.*)$/gm)].map(([, key = "", value = ""]) => [key, value.trim()]),
   );
@@ -187,7 +187,7 @@ const toCredential = ([name, location]: [string, string]) =>
   location.startsWith("$") ? { name, env: location.slice(1) } : { name, file: location };
 
 export function AddCustom({ workspace, close, saved }: FormProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState("");
   const [files, setFiles] = useState<File[]>([]);
   const [settings, setSettings] = useState("");
@@ -197,18 +197,18 @@ export function AddCustom({ workspace, close, saved }: FormProps) {
     const texts = await Promise.all(
       fileNames.map(async (part) => [part, (await fileFor(part)?.text()) ?? ""] as const),
     );
-    const response = await change(Integrations.method.put, {
+    const response = await callWrite(Integrations.method.put, {
       workspace,
       name,
       files: Object.fromEntries(texts),
-      settings: pairsIn(settings),
-      credentials: Object.entries(pairsIn(credentials)).map(toCredential),
+      settings: parsePairs(settings),
+      credentials: Object.entries(parsePairs(credentials)).map(toCredential),
       actor: who.actor(),
     }).finally(refreshAll);
     saved(name, response);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Add your own preset"
       verb="Connect"
       ready={nameProblem(name, []) === undefined}
@@ -250,15 +250,15 @@ export function AddCustom({ workspace, close, saved }: FormProps) {
         value={credentials}
         onChange={({ target }) => setCredentials(target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function RemoveIntegration({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
-  const who = useWho({ why: false });
-  const act = () => change(Integrations.method.delete, { workspace, name, actor: who.actor() }).finally(refreshAll);
+  const who = useActorFields({ why: false });
+  const act = () => callWrite(Integrations.method.delete, { workspace, name, actor: who.actor() }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Remove ${name}`}
       verb="Remove integration"
       danger
@@ -272,6 +272,6 @@ export function RemoveIntegration({ workspace, name, close }: { workspace: strin
         remove them. You can’t remove an integration that a journey calls.
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,28 +1,28 @@
 // The connected applications, the details of one, and the presets for connecting more.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations/integrations";
 import { type Secret, useSecrets } from "../../api/integrations/secrets";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
   type Column,
-  Command,
+  CopyableCommand,
   Notice,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
   Time,
 } from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { titleOf } from "../../format/states";
 import { labelOf } from "./credentials";
 import { StateTag } from "./endpoints";
@@ -50,9 +50,12 @@ const operationColumns: Column<EndpointOperation>[] = [
   },
 ];
 
-function offers({ signals, operations }: Preset, { incoming, outgoing }: Pick<Preset, "incoming" | "outgoing">) {
-  const received = signals.length > 0 ? many(signals.length, "signal") : "signals";
-  const sent = operations.length > 0 ? many(operations.length, "operation") : "webhooks";
+function describeCapabilities(
+  { signals, operations }: Preset,
+  { incoming, outgoing }: Pick<Preset, "incoming" | "outgoing">,
+) {
+  const received = signals.length > 0 ? pluralise(signals.length, "signal") : "signals";
+  const sent = operations.length > 0 ? pluralise(operations.length, "operation") : "webhooks";
   return [...(incoming ? [received] : []), ...(outgoing ? [sent] : [])].join(" · ");
 }
 
@@ -99,7 +102,7 @@ function Details({ workspace, integration, preset }: { workspace: string; integr
             {hook && (
               <>
                 <p>Have {preset.title} send its webhooks to this URL, and keep it secret:</p>
-                <Command what="the webhook URL">{hook.address}</Command>
+                <CopyableCommand what="the webhook URL">{hook.address}</CopyableCommand>
               </>
             )}
             {preset.setup !== "" && <p className={own.setup}>{withCode(preset.setup)}</p>}
@@ -128,7 +131,7 @@ function Details({ workspace, integration, preset }: { workspace: string; integr
   );
 }
 
-type Open = { preset: Preset; integration?: Integration } | { removing: string } | "custom";
+type OpenDialog = { preset: Preset; integration?: Integration } | { removing: string } | "custom";
 
 export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRoute, { page: "integrations" }> }) {
   const { workspace } = place;
@@ -137,7 +140,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
   const presets = useRead(Integrations.method.listPresets, { workspace }, { every: 600_000 });
   const states = useRead(Journeys.method.listEndpoints, { workspace }).data?.states;
   const hooks = useRead(Hooks.method.list, { workspace, activity: true }).data;
-  const [open, setOpen] = useState<Open>();
+  const [open, setOpen] = useState<OpenDialog>();
   const [warned, setWarned] = useState<{ name: string; warnings: string[] }>();
   const integrations = read.data?.integrations ?? [];
   const outdated = integrations.filter((one) => one.outdated).map(({ name }) => name);
@@ -147,13 +150,13 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
   const saved = (name: string, { warnings, secretWarnings }: { warnings: string[]; secretWarnings: string[] }) => {
     // Missing secrets have their own notice, which goes away once they are entered.
     setWarned({ name, warnings: warnings.filter((warning) => !secretWarnings.includes(warning)) });
-    go({ ...place, at: name });
+    navigate({ ...place, at: name });
     window.scrollTo(0, 0);
   };
   const columns: Column<Integration>[] = [
     { key: "name", title: "Name", main: true, render: ({ name }) => <Link to={{ ...place, at: name }}>{name}</Link> },
     { key: "preset", title: "Application", render: ({ preset }) => preset?.title },
-    { key: "offers", title: "Offers", render: (one) => one.preset && offers(one.preset, one) },
+    { key: "offers", title: "Offers", render: (one) => one.preset && describeCapabilities(one.preset, one) },
     {
       key: "last",
       title: "Last delivery",
@@ -169,9 +172,9 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
             <span>
               <StateTag state={state} />{" "}
               {state?.lastDoneAt !== undefined && (
-                <Quiet>
+                <MutedText>
                   last succeeded <Time at={state.lastDoneAt} />
-                </Quiet>
+                </MutedText>
               )}
             </span>
           )
@@ -236,7 +239,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
           flush
           beside={chosen && <Link to={{ page: "integrations" }}>Connect another application</Link>}
         >
-          <Shown read={read}>
+          <ReadResult read={read}>
             {() => (
               <Table
                 caption="Connected applications"
@@ -246,7 +249,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
                 chosen={({ name }) => name === place.at}
               />
             )}
-          </Shown>
+          </ReadResult>
         </Panel>
       )}
       {chosen &&
@@ -274,7 +277,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
             )
           }
         >
-          <Shown read={presets}>
+          <ReadResult read={presets}>
             {(all) => (
               <ul className={own.presets}>
                 {all.presets.map((preset) => (
@@ -292,7 +295,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
                     </div>
                     <p>{preset.description}</p>
                     <div>
-                      <Quiet>{offers(preset, preset)}</Quiet>
+                      <MutedText>{describeCapabilities(preset, preset)}</MutedText>
                       {mayWrite && (
                         <Button small aria-label={`Connect ${preset.title}…`} onClick={() => setOpen({ preset })}>
                           Connect…
@@ -303,10 +306,10 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
                 ))}
               </ul>
             )}
-          </Shown>
+          </ReadResult>
         </Panel>
       )}
-      <AsCommand>sojourn integration list</AsCommand>
+      <CliEquivalent>sojourn integration list</CliEquivalent>
       {open === "custom" && <AddCustom workspace={workspace} close={close} saved={saved} />}
       {typeof open === "object" &&
         ("removing" in open ? (

@@ -2,9 +2,9 @@
 import { OutsideLink } from "../../routing";
 import { type Column, Panel, Table } from "../../components";
 
-type Work = readonly [what: string, licence: string, source: string];
+type LicensedSoftware = readonly [what: string, licence: string, source: string];
 
-const works: readonly Work[] = [
+const licensedSoftware: readonly LicensedSoftware[] = [
   ["Sojourn", "Apache-2.0", ""],
   ["elkjs, diagram layout", "EPL-2.0", "https://github.com/kieler/elkjs"],
   ["React", "MIT", "https://github.com/facebook/react"],
@@ -18,7 +18,7 @@ const works: readonly Work[] = [
   ["Inter, the typeface", "OFL-1.1", "https://github.com/rsms/inter"],
 ];
 
-const columns: Column<Work>[] = [
+const columns: Column<LicensedSoftware>[] = [
   { key: "what", title: "Software", main: true, render: ([what]) => what },
   { key: "licence", title: "Licence", render: ([, licence]) => licence },
   { key: "source", title: "Source code", render: ([, , source]) => source && <OutsideLink url={source} /> },
@@ -27,7 +27,7 @@ const columns: Column<Work>[] = [
 export function Licences() {
   return (
     <Panel title="Licences" flush>
-      <Table caption="Licences" columns={columns} rows={works} keyOf={([what]) => what} />
+      <Table caption="Licences" columns={columns} rows={licensedSoftware} keyOf={([what]) => what} />
     </Panel>
   );
 }

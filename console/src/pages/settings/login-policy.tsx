@@ -1,15 +1,15 @@
 // The cluster's login policy.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Logins, type LoginPolicy as Policy } from "../../api/generated/sojourn/v1/logins_pb";
 import { useSession } from "../../api/access/session";
-import { Button, Check, Decision, Panel, SelectField, Shown } from "../../components";
-import { bind } from "../../components/submit";
-import { span } from "../../format/times";
+import { Button, Checkbox, ConfirmDialog, Panel, SelectField, ReadResult } from "../../components";
+import { bindInput } from "../../components/submit";
+import { formatDuration } from "../../format/times";
 
-const lengths = [0.25, 0.5, 1, 2, 4, 8, 12, 24, 7 * 24, 30 * 24].map((hours) => hours * 3600);
+const sessionLengths = [0.25, 0.5, 1, 2, 4, 8, 12, 24, 7 * 24, 30 * 24].map((hours) => hours * 3600);
 
-function Edit({ saved, close }: { saved: Policy; close: () => void }) {
+function EditDialog({ saved, close }: { saved: Policy; close: () => void }) {
   const [changed, setChanged] = useState<Partial<Omit<Policy, "$typeName" | "$unknown">>>({});
   const policy = { ...saved, ...changed };
   const flag = (key: "providerOnly" | "requireCodes" | "emailReset") => ({
@@ -17,40 +17,40 @@ function Edit({ saved, close }: { saved: Policy; close: () => void }) {
     onChange: ({ target }: { target: { checked: boolean } }) => setChanged({ ...changed, [key]: target.checked }),
   });
   const length = (key: "sessionSeconds" | "idleSeconds") => ({
-    ...bind(String(policy[key]), (value) => setChanged({ ...changed, [key]: Number(value) })),
-    children: [...new Set([...lengths, saved[key]])]
+    ...bindInput(String(policy[key]), (value) => setChanged({ ...changed, [key]: Number(value) })),
+    children: [...new Set([...sessionLengths, saved[key]])]
       .toSorted((a, b) => a - b)
       .map((seconds) => (
         <option key={seconds} value={seconds}>
-          {span(seconds)}
+          {formatDuration(seconds)}
         </option>
       )),
   });
-  const act = () => change(Logins.method.updatePolicy, changed).finally(refreshAll);
+  const act = () => callWrite(Logins.method.updatePolicy, changed).finally(refreshAll);
   return (
-    <Decision title="Edit the login policy" verb="Save policy" close={close} act={act} done="Policy saved">
-      <Check
+    <ConfirmDialog title="Edit the login policy" verb="Save policy" close={close} act={act} done="Policy saved">
+      <Checkbox
         label="Require one-time codes"
         hint="People who have a password but no codes are logged out, and set codes up at their next login."
         {...flag("requireCodes")}
       />
-      <Check
+      <Checkbox
         label="Allow only login providers"
         hint="Everyone who uses a password is logged out. The admin socket keeps working."
         {...flag("providerOnly")}
       />
-      <Check label="Allow password reset by email" hint="This needs an email relay." {...flag("emailReset")} />
+      <Checkbox label="Allow password reset by email" hint="This needs an email relay." {...flag("emailReset")} />
       <SelectField label="Session length" {...length("sessionSeconds")} />
       <SelectField label="Idle timeout" hint="Applies to browsers only." {...length("idleSeconds")} />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function summary({ providerOnly, requireCodes, sessionSeconds, idleSeconds }: Policy) {
+function describePolicy({ providerOnly, requireCodes, sessionSeconds, idleSeconds }: Policy) {
   const methods = providerOnly
     ? "People can log in only through a provider."
     : `One-time codes are ${requireCodes ? "required" : "optional"} with a password.`;
-  return `${methods} A session lasts ${span(sessionSeconds)}. Browser sessions also end after ${span(idleSeconds)} of inactivity.`;
+  return `${methods} A session lasts ${formatDuration(sessionSeconds)}. Browser sessions also end after ${formatDuration(idleSeconds)} of inactivity.`;
 }
 
 export function LoginPolicy() {
@@ -68,8 +68,8 @@ export function LoginPolicy() {
         )
       }
     >
-      <Shown read={read}>{(policy) => <p>{summary(policy)}</p>}</Shown>
-      {editing && read.data && <Edit saved={read.data} close={() => setEditing(false)} />}
+      <ReadResult read={read}>{(policy) => <p>{describePolicy(policy)}</p>}</ReadResult>
+      {editing && read.data && <EditDialog saved={read.data} close={() => setEditing(false)} />}
     </Panel>
   );
 }

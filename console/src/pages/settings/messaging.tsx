@@ -6,16 +6,16 @@ import {
   ErrorBox,
   Notice,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   Time,
-  useWho,
+  useActorFields,
   useWrite,
 } from "../../components";
-import { sentence } from "../../format/states";
-import { Failed, refusal } from "../../format/api-error";
-import { call, change, Journeys, keyOf, queries, toApiError, useRead } from "../../api";
+import { toSentence } from "../../format/states";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { call, callWrite, Journeys, queryKeyOf, queryClient, toApiError, useRead } from "../../api";
 import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
 import { countries } from "./countries";
@@ -32,7 +32,7 @@ interface Draft {
 }
 
 function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPolicy | undefined }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
   const [draft, setDraft] = useState<Draft>();
   const stored = readPolicy(saved?.text ?? "");
@@ -49,20 +49,20 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   const names = ["email", ...others];
 
   const save = useWrite(async () => {
-    const key = keyOf(Templates.method.getContactPolicy, { workspace });
+    const key = queryKeyOf(Templates.method.getContactPolicy, { workspace });
     const latest = await call(Templates.method.getContactPolicy, { workspace });
     const text = writePolicy(base?.text ?? "", policy);
     if (![base?.text ?? "", text].includes(latest.policy?.text ?? "")) {
-      queries.setQueryData(key, latest);
-      throw new Failed(
-        refusal(
+      queryClient.setQueryData(key, latest);
+      throw new OperationError(
+        localRefusal(
           `${latest.policy?.actor || "Someone else"} changed these settings while you were editing`,
           "Nothing was saved. Discard your changes to see theirs.",
         ),
       );
     }
-    const response = await change(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
-    queries.setQueryData(key, { policy: response.policy });
+    const response = await callWrite(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
+    queryClient.setQueryData(key, { policy: response.policy });
     setDraft(undefined);
     announce("Messaging settings saved");
     return response.warnings;
@@ -76,11 +76,11 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />
       <Panel title="Other channels">
         <div className={style.section}>
-          <Quiet>
+          <MutedText>
             Select the endpoints and calls that contact customers, such as an SMS gateway. Like email, they then respect
             consent and the suppression list, and are withdrawn when the customer exits. Channels with a cap or quiet
             period are included automatically.
-          </Quiet>
+          </MutedText>
           <Channels
             names={others}
             chosen={policy.channels}
@@ -91,10 +91,10 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
       </Panel>
       <Panel title="Phone numbers">
         <div className={style.section}>
-          <Quiet>
+          <MutedText>
             Numbers without a calling code are read as numbers of this country. If you choose none, such a number is
             blocked when a suppressed number of any country ends in the same digits.
-          </Quiet>
+          </MutedText>
           <div className={style.inline}>
             <SelectField
               label="Country"
@@ -111,11 +111,11 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
           </div>
         </div>
       </Panel>
-      {mayEdit ? who.fields : <Quiet>Only administrators can change these settings.</Quiet>}
+      {mayEdit ? who.fields : <MutedText>Only administrators can change these settings.</MutedText>}
       {save.error && <ErrorBox error={save.error} />}
       {save.data?.map((warning) => (
         <Notice key={warning} tone="warn">
-          {sentence(warning)}
+          {toSentence(warning)}
         </Notice>
       ))}
       <div className={style.buttons}>
@@ -144,10 +144,10 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
           </Button>
         ) : (
           saved && (
-            <Quiet>
+            <MutedText>
               Saved <Time at={saved.savedAt} />
               {saved.actor && ` by ${saved.actor}`}
-            </Quiet>
+            </MutedText>
           )
         )}
       </div>
@@ -159,12 +159,12 @@ export default function Messaging({ workspace }: { workspace: string }) {
   const read = useRead(Templates.method.getContactPolicy, { workspace });
   const readOnly = !useCan("workspace.write");
   return (
-    <Shown read={read} lines={8}>
+    <ReadResult read={read} lines={8}>
       {({ policy }) => (
         <fieldset className={shared.plain} disabled={readOnly} aria-label="Contact policy">
           <PolicyForm key={workspace} workspace={workspace} saved={policy} />
         </fieldset>
       )}
-    </Shown>
+    </ReadResult>
   );
 }

@@ -1,56 +1,56 @@
 // Takes away a person's access: removes or disables them, and ends their sessions or one-time codes.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Members } from "../../api/generated/sojourn/v1/members_pb";
 import { type Offboarding, type OffboardingItem, People, type Person, workspaceTitle } from "../../api/access/people";
-import { Check, Decision, ErrorBox, Notice, SelectField, Shown, Time } from "../../components";
-import { bind } from "../../components/submit";
-import { Failed, refusal } from "../../format/api-error";
-import { list, many } from "../../format/numbers";
+import { Checkbox, ConfirmDialog, ErrorBox, Notice, SelectField, ReadResult, Time } from "../../components";
+import { bindInput } from "../../components/submit";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { formatList, pluralise } from "../../format/numbers";
 import type { Props as Shared } from "./people-dialogs";
 
 type Props = Shared & { person: Person };
 
-const patience = 20_000;
+const TIMEOUT_MS = 20_000;
 
 function requireConfirmed(done: string, { unconfirmedNodes }: { unconfirmedNodes: bigint[] }) {
   if (unconfirmedNodes.length === 0) return;
-  const title = `${done}, but not confirmed by node ${list(unconfirmedNodes.map(String))}`;
-  throw new Failed(refusal(title, "A node that is cut off may admit them until it reconnects."));
+  const title = `${done}, but not confirmed by node ${formatList(unconfirmedNodes.map(String))}`;
+  throw new OperationError(localRefusal(title, "A node that is cut off may admit them until it reconnects."));
 }
 
 /** The most names in one sentence. */
-const named = 10;
+const MAX_LISTED_NAMES = 10;
 
-function names(items: OffboardingItem[], name: (item: OffboardingItem) => string) {
-  const more = items.length > named ? [`${items.length - named} more`] : [];
-  return list([...items.slice(0, named).map(name), ...more]);
+function listNames(items: OffboardingItem[], name: (item: OffboardingItem) => string) {
+  const more = items.length > MAX_LISTED_NAMES ? [`${items.length - MAX_LISTED_NAMES} more`] : [];
+  return formatList([...items.slice(0, MAX_LISTED_NAMES).map(name), ...more]);
 }
 
 function Consequences({ offboarding }: { offboarding: Offboarding }) {
   const { reports, alerts, invitations, tasks, tasksIncomplete, journeys, externalReports } = offboarding;
   return (
     <>
-      {reports.length > 0 && <p>They stop getting the scheduled reports of {names(reports, ({ id }) => id)}.</p>}
-      {alerts.length > 0 && <p>They stop getting the alerts of {names(alerts, ({ workspace }) => workspace)}.</p>}
-      {invitations.length > 0 && <p>Their invitations to {names(invitations, ({ id }) => id)} are withdrawn.</p>}
+      {reports.length > 0 && <p>They stop getting the scheduled reports of {listNames(reports, ({ id }) => id)}.</p>}
+      {alerts.length > 0 && <p>They stop getting the alerts of {listNames(alerts, ({ workspace }) => workspace)}.</p>}
+      {invitations.length > 0 && <p>Their invitations to {listNames(invitations, ({ id }) => id)} are withdrawn.</p>}
       {journeys.length > 0 && (
         <Notice tone="warn">
-          Their address is in {many(journeys.length, "journey")}: {names(journeys, ({ id }) => id)}. Emails and new
-          tasks for them fail until you name someone else.
+          Their address is in {pluralise(journeys.length, "journey")}: {listNames(journeys, ({ id }) => id)}. Emails and
+          new tasks for them fail until you name someone else.
         </Notice>
       )}
       {externalReports.length > 0 && (
         <Notice tone="warn">
           Reports still go to external addresses:{" "}
-          {names(externalReports, ({ id, title }) => (title ? `${id} (${title})` : id))}. Check that none of them is
+          {listNames(externalReports, ({ id, title }) => (title ? `${id} (${title})` : id))}. Check that none of them is
           theirs.
         </Notice>
       )}
       {tasks.length > 0 && (
         <Notice tone="warn">
           They still have {tasksIncomplete && "at least "}
-          {many(tasks.length, "open task")}: {names(tasks, ({ id, title }) => title || id)}. Reassign{" "}
+          {pluralise(tasks.length, "open task")}: {listNames(tasks, ({ id, title }) => title || id)}. Reassign{" "}
           {tasks.length === 1 ? "it" : "them"} under Tasks.
         </Notice>
       )}
@@ -69,9 +69,9 @@ function RevokeTokens({
 }) {
   if (tokens.length === 0) return null;
   return (
-    <Check
+    <Checkbox
       label="Revoke the tokens that they created"
-      hint={`They may have kept a copy of ${names(tokens, ({ id, title }) => `${id} (${title})`)}. Programs that use a revoked token stop working.`}
+      hint={`They may have kept a copy of ${listNames(tokens, ({ id, title }) => `${id} (${title})`)}. Programs that use a revoked token stop working.`}
       checked={value}
       onChange={({ target }) => set(target.checked)}
     />
@@ -89,12 +89,12 @@ export function Remove({ workspace, scope, person, close }: Props) {
   const { data: preview, error } = useRead(Members.method.previewRemoval, request, { every: false, when: !sent });
   const act = async () => {
     setSent(true);
-    const removing = change(People.method.remove, { ...request, revokeTokens }, patience);
+    const removing = callWrite(People.method.remove, { ...request, revokeTokens }, TIMEOUT_MS);
     requireConfirmed("Removed", await removing.finally(refreshAll));
   };
-  const remaining = list(preview?.remainingWorkspaces.map(workspaceTitle) ?? []) || "another workspace";
+  const remaining = formatList(preview?.remainingWorkspaces.map(workspaceTitle) ?? []) || "another workspace";
   return (
-    <Decision
+    <ConfirmDialog
       title={`Remove ${person.email}`}
       verb="Remove"
       danger
@@ -105,14 +105,14 @@ export function Remove({ workspace, scope, person, close }: Props) {
     >
       {places.length > 1 && (
         <>
-          <SelectField label="Remove from" disabled={deleteAccount} {...bind(from, setFrom)}>
+          <SelectField label="Remove from" disabled={deleteAccount} {...bindInput(from, setFrom)}>
             {places.map((place) => (
               <option key={place} value={place}>
                 {workspaceTitle(place)}
               </option>
             ))}
           </SelectField>
-          <Check
+          <Checkbox
             label="Delete their account"
             checked={deleteAccount}
             onChange={({ target }) => setDeleteAccount(target.checked)}
@@ -141,7 +141,7 @@ export function Remove({ workspace, scope, person, close }: Props) {
           disable them instead.
         </Notice>
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -151,26 +151,27 @@ export function Disable({ scope, person, close }: Props) {
   // Disabling concerns the same tokens as deleting the account.
   const preview = useRead(Members.method.previewRemoval, { ...request, deleteAccount: true }, { every: false }).data;
   const act = async () => {
-    const disabling = change(Members.method.disable, { ...request, revokeTokens }, patience);
+    const disabling = callWrite(Members.method.disable, { ...request, revokeTokens }, TIMEOUT_MS);
     requireConfirmed("Disabled", await disabling.finally(refreshAll));
   };
   return (
-    <Decision title={`Disable ${person.email}`} verb="Disable" danger close={close} act={act} done="Disabled">
+    <ConfirmDialog title={`Disable ${person.email}`} verb="Disable" danger close={close} act={act} done="Disabled">
       <p>
         Their sessions and the invitations that they issued end. They keep their profiles, but cannot log in and get no
         reports or alerts until you enable them again.
       </p>
       <RevokeTokens tokens={preview?.offboarding?.tokens ?? []} value={revokeTokens} set={setRevokeTokens} />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function Enable({ scope, person, close }: Props) {
-  const act = () => change(Members.method.enable, { workspace: scope, person: String(person.id) }).finally(refreshAll);
+  const act = () =>
+    callWrite(Members.method.enable, { workspace: scope, person: String(person.id) }).finally(refreshAll);
   return (
-    <Decision title={`Enable ${person.email}`} verb="Enable" close={close} act={act} done="Enabled">
+    <ConfirmDialog title={`Enable ${person.email}`} verb="Enable" close={close} act={act} done="Enabled">
       <p>They can log in again, with the profiles that they had.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -178,9 +179,9 @@ export function EndSessions({ scope, person, close }: Props) {
   const request = { workspace: scope, person: String(person.id) };
   const read = useRead(Members.method.listSessions, request);
   const act = async () =>
-    requireConfirmed("Ended", await change(Members.method.endSessions, request).finally(refreshAll));
+    requireConfirmed("Ended", await callWrite(Members.method.endSessions, request).finally(refreshAll));
   return (
-    <Decision
+    <ConfirmDialog
       title={`End the sessions of ${person.email}`}
       verb="End sessions"
       danger
@@ -188,7 +189,7 @@ export function EndSessions({ scope, person, close }: Props) {
       act={act}
       done="Sessions ended"
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ sessions }) =>
           sessions.length === 0 ? (
             <p>They are not logged in anywhere.</p>
@@ -202,17 +203,17 @@ export function EndSessions({ scope, person, close }: Props) {
             </ul>
           )
         }
-      </Shown>
+      </ReadResult>
       <p>They can log in again. To prevent that, disable them.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function ResetCodes({ scope, person, close }: Props) {
   const act = () =>
-    change(Members.method.resetCodes, { workspace: scope, person: String(person.id) }).finally(refreshAll);
+    callWrite(Members.method.resetCodes, { workspace: scope, person: String(person.id) }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Reset the one-time codes of ${person.email}`}
       verb="Reset codes"
       danger
@@ -224,6 +225,6 @@ export function ResetCodes({ scope, person, close }: Props) {
         Their app and recovery codes stop working, and their sessions end. Their password is then enough to log in or to
         set up a new app, so make sure that the request really came from them.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

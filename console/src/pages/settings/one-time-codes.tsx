@@ -1,16 +1,16 @@
 // The user's one-time codes and recovery codes.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { type AuthenticatorKey, Logins } from "../../api/generated/sojourn/v1/logins_pb";
-import { Button, Decision, Dialog, ErrorBox, Panel, Shown, TextField, useWrite } from "../../components";
+import { Button, ConfirmDialog, Dialog, ErrorBox, Panel, ReadResult, TextField, useWrite } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
-import { bind } from "../../components/submit";
-import { many } from "../../format/numbers";
+import { bindInput } from "../../components/submit";
+import { pluralise } from "../../format/numbers";
 import style from "./settings.module.css";
 
 /** A long timeout, because password checks may be queued on the server. */
-const patience = 20_000;
+const PASSWORD_TIMEOUT_MS = 20_000;
 
 interface Props {
   /** Shows new recovery codes. */
@@ -20,7 +20,13 @@ interface Props {
 
 function PasswordField({ value, set }: { value: string; set: (value: string) => void }) {
   return (
-    <TextField label="Your password" type="password" autoComplete="current-password" required {...bind(value, set)} />
+    <TextField
+      label="Your password"
+      type="password"
+      autoComplete="current-password"
+      required
+      {...bindInput(value, set)}
+    />
   );
 }
 
@@ -30,31 +36,34 @@ function SetUp({ generated, replacing, show, close }: Props & { generated: Authe
   const [currentCode, setCurrentCode] = useState("");
   const act = async () => {
     const request = { key: generated.key, code, password, currentCode };
-    show((await change(Logins.method.enableCodes, request, patience).finally(refreshAll)).codes);
+    show((await callWrite(Logins.method.enableCodes, request, PASSWORD_TIMEOUT_MS).finally(refreshAll)).codes);
   };
   return (
-    <Decision title="Set up one-time codes" verb="Turn on" close={close} act={act} done="One-time codes are on">
+    <ConfirmDialog title="Set up one-time codes" verb="Turn on" close={close} act={act} done="One-time codes are on">
       <NewKey generated={generated} />
-      <CodeField data-first {...bind(code, setCode)} />
+      <CodeField data-first {...bindInput(code, setCode)} />
       <PasswordField value={password} set={setPassword} />
       {replacing && (
-        <CodeField label="Code from your previous app, or a recovery code" {...bind(currentCode, setCurrentCode)} />
+        <CodeField
+          label="Code from your previous app, or a recovery code"
+          {...bindInput(currentCode, setCurrentCode)}
+        />
       )}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Confirm({ kind, show, close }: Props & { kind: "renew" | "disable" }) {
+function ConfirmCodeDialog({ kind, show, close }: Props & { kind: "renew" | "disable" }) {
   const [code, setCode] = useState("");
   const [password, setPassword] = useState("");
   const renew = kind === "renew";
   const act = async () => {
-    if (renew) show((await change(Logins.method.renewRecoveryCodes, { password, code }, patience)).codes);
-    else await change(Logins.method.disableCodes, { password, code }, patience);
+    if (renew) show((await callWrite(Logins.method.renewRecoveryCodes, { password, code }, PASSWORD_TIMEOUT_MS)).codes);
+    else await callWrite(Logins.method.disableCodes, { password, code }, PASSWORD_TIMEOUT_MS);
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={renew ? "Replace your recovery codes" : "Turn off one-time codes"}
       verb={renew ? "Replace codes" : "Turn off"}
       danger={!renew}
@@ -66,14 +75,14 @@ function Confirm({ kind, show, close }: Props & { kind: "renew" | "disable" }) {
         {renew ? "Your current recovery codes will stop working." : "Your password alone will be enough to log in."}
       </p>
       <PasswordField value={password} set={setPassword} />
-      <CodeField hint="A recovery code works too." {...bind(code, setCode)} />
-    </Decision>
+      <CodeField hint="A recovery code works too." {...bindInput(code, setCode)} />
+    </ConfirmDialog>
   );
 }
 
 export function OneTimeCodes({ email }: { email: string }) {
   const read = useRead(Logins.method.getCodes, {});
-  const generate = useWrite(() => change(Logins.method.generateKey, { email }));
+  const generate = useWrite(() => callWrite(Logins.method.generateKey, { email }));
   const [replacing, setReplacing] = useState(false);
   const [confirming, setConfirming] = useState<"renew" | "disable">();
   const [codes, setCodes] = useState<string[]>();
@@ -83,12 +92,12 @@ export function OneTimeCodes({ email }: { email: string }) {
   };
   return (
     <Panel title="One-time codes">
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ enabled, required, recoveryCodesLeft }) => (
           <div className={style.section}>
             <p>
               {enabled
-                ? `One-time codes are on. You have ${many(recoveryCodesLeft, "recovery code")} left.`
+                ? `One-time codes are on. You have ${pluralise(recoveryCodesLeft, "recovery code")} left.`
                 : "Protect your account by also asking for a code from an authenticator app when you log in."}
             </p>
             <div className={style.inline}>
@@ -101,11 +110,11 @@ export function OneTimeCodes({ email }: { email: string }) {
             {generate.error && <ErrorBox error={generate.error} />}
           </div>
         )}
-      </Shown>
+      </ReadResult>
       {generate.data && (
         <SetUp generated={generate.data} replacing={replacing} show={setCodes} close={generate.reset} />
       )}
-      {confirming && <Confirm kind={confirming} show={setCodes} close={() => setConfirming(undefined)} />}
+      {confirming && <ConfirmCodeDialog kind={confirming} show={setCodes} close={() => setConfirming(undefined)} />}
       {codes && !generate.data && !confirming && (
         <Dialog title="Save your recovery codes" close={() => setCodes(undefined)}>
           <div className={dialog.body}>

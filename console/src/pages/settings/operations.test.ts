@@ -12,6 +12,6 @@ test.each([
   expect(operationFilter(name)).toBe(name);
 });
 
-test("the filter accepts a singular", () => {
+test("the operation filter accepts a singular noun", () => {
   expect(operationFilter("webhook")).toBe("hooks");
 });

@@ -1,7 +1,7 @@
 // The names of audited operations in words, and back again for the filter, which the server applies to the names.
 import { titleOf } from "../../format/states";
 
-const terms = [
+const termReplacements = [
   ["put", "save"],
   ["hooks", "webhooks"],
   ["executions", "records"],
@@ -14,7 +14,7 @@ export const operationTitle = (operation: string) =>
       .replaceAll(/([a-z])([A-Z])/g, "$1 $2")
       .toLowerCase()
       .replace(".", ": ")
-      .replaceAll(/\w+/g, (word) => terms.find(([name]) => name === word)?.[1] ?? word),
+      .replaceAll(/\w+/g, (word) => termReplacements.find(([name]) => name === word)?.[1] ?? word),
   );
 
 /** Turns words from a title into the part of the name that they stand for. A name stays as it is. */
@@ -22,7 +22,7 @@ export const operationFilter = (typed: string) =>
   typed
     .replaceAll(/\w+/g, (word) => {
       const lower = word.toLowerCase();
-      return terms.find(([, title]) => title === lower || title === `${lower}s`)?.[0] ?? word;
+      return termReplacements.find(([, title]) => title === lower || title === `${lower}s`)?.[0] ?? word;
     })
     .replace(":", ".")
     .replaceAll(" ", "");

@@ -1,26 +1,26 @@
 // Invites people, changes their profiles and resets their passwords.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Access } from "../../api/generated/sojourn/v1/access_pb";
 import { type InviteResponse, isForPeople, People, type Person, profileTitle } from "../../api/access/people";
 import { useSession } from "../../api/access/session";
-import { Button, Command, Decision, Dialog, Notice, SelectField, TextField } from "../../components";
+import { Button, CopyableCommand, ConfirmDialog, Dialog, Notice, SelectField, TextField } from "../../components";
 import dialog from "../../components/dialog.module.css";
-import { bind } from "../../components/submit";
-import { at } from "../../format/times";
+import { bindInput } from "../../components/submit";
+import { formatTimePhrase } from "../../format/times";
 
-export type Issued = InviteResponse;
+export type IssuedInvitation = InviteResponse;
 
 export interface Props {
   workspace: string;
   /** The workspace whose people are listed, or `*`. */
   scope: string;
-  issue: (issued: Issued) => void;
+  issue: (issued: IssuedInvitation) => void;
   close: () => void;
 }
 
 /** Sending the email may take a while. */
-const patience = 20_000;
+const INVITE_TIMEOUT_MS = 20_000;
 
 /** The profiles that people can be given in a workspace. */
 export function useProfiles(workspace: string) {
@@ -28,12 +28,20 @@ export function useProfiles(workspace: string) {
   return profiles.filter(({ name, builtIn }) => !builtIn || isForPeople(name));
 }
 
-interface Choice {
+interface GrantChoice {
   workspace: string;
   profile: string;
 }
 
-function GrantFields({ places, value, set }: { places: string[]; value: Choice; set: (value: Choice) => void }) {
+function GrantFields({
+  places,
+  value,
+  set,
+}: {
+  places: string[];
+  value: GrantChoice;
+  set: (value: GrantChoice) => void;
+}) {
   const { can } = useSession();
   const profiles = useProfiles(value.workspace).filter(({ permissions }) =>
     permissions.every((name) => can(name, value.workspace)),
@@ -42,7 +50,7 @@ function GrantFields({ places, value, set }: { places: string[]; value: Choice; 
   return (
     <>
       {unique.length > 1 && (
-        <SelectField label="Workspace" {...bind(value.workspace, (workspace) => set({ ...value, workspace }))}>
+        <SelectField label="Workspace" {...bindInput(value.workspace, (workspace) => set({ ...value, workspace }))}>
           {unique.map((place) => (
             <option key={place} value={place}>
               {place === "*" ? "All workspaces" : place}
@@ -53,7 +61,7 @@ function GrantFields({ places, value, set }: { places: string[]; value: Choice; 
       <SelectField
         label="Profile"
         hint={profiles.find(({ name }) => name === value.profile)?.description}
-        {...bind(value.profile, (profile) =>
+        {...bindInput(value.profile, (profile) =>
           set({ profile, workspace: profile === "super_admin" && unique.includes("*") ? "*" : value.workspace }),
         )}
       >
@@ -73,15 +81,22 @@ export function Invite({ workspace, issue, close }: Props) {
   const [name, setName] = useState("");
   const [grant, setGrant] = useState({ workspace, profile: "standard" });
   const act = () =>
-    change(People.method.invite, { ...grant, email, name }, patience)
+    callWrite(People.method.invite, { ...grant, email, name }, INVITE_TIMEOUT_MS)
       .then(issue)
       .finally(refreshAll);
   return (
-    <Decision title="Invite a person" verb="Invite" ready={email.includes("@")} close={close} act={act} done="Invited">
-      <TextField label="Email" inputMode="email" data-first {...bind(email, setEmail)} />
-      <TextField label="Name (optional)" {...bind(name, setName)} />
+    <ConfirmDialog
+      title="Invite a person"
+      verb="Invite"
+      ready={email.includes("@")}
+      close={close}
+      act={act}
+      done="Invited"
+    >
+      <TextField label="Email" inputMode="email" data-first {...bindInput(email, setEmail)} />
+      <TextField label="Name (optional)" {...bindInput(name, setName)} />
       <GrantFields places={everywhere ? [workspace, "*"] : [workspace]} value={grant} set={setGrant} />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -96,25 +111,25 @@ export function ChangeProfile({ workspace, person, issue, close }: Props & { per
   });
   const places = [workspace, ...person.grants.map((own) => own.workspace), ...(everywhere ? ["*"] : [])];
   const act = () =>
-    change(People.method.grant, { ...grant, person: String(person.id) }, patience)
+    callWrite(People.method.grant, { ...grant, person: String(person.id) }, INVITE_TIMEOUT_MS)
       .then((response) => (response.link !== "" || response.emailed) && issue(response))
       .finally(refreshAll);
   return (
-    <Decision title={`Edit ${person.email}`} verb="Save profile" close={close} act={act} done="Profile saved">
+    <ConfirmDialog title={`Edit ${person.email}`} verb="Save profile" close={close} act={act} done="Profile saved">
       <GrantFields places={places} value={grant} set={setGrant} />
       {grantIn(person, grant.workspace)?.external && <p>The profile that you choose overrides the provider’s rules.</p>}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function Reset({ scope, person, issue, close }: Props & { person: Person }) {
   const invited = person.lastLoginAt === undefined;
   const act = () =>
-    change(People.method.resetPassword, { workspace: scope, person: String(person.id) }, patience)
+    callWrite(People.method.resetPassword, { workspace: scope, person: String(person.id) }, INVITE_TIMEOUT_MS)
       .then(issue)
       .finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={invited ? `Invite ${person.email} again` : `Reset the password of ${person.email}`}
       verb={invited ? "Resend invitation" : "Reset password"}
       danger={!invited}
@@ -127,13 +142,13 @@ export function Reset({ scope, person, issue, close }: Props & { person: Person 
           ? "They get a new link, and the previous one stops working."
           : "Their password stops working and their sessions end. They get a link to choose a new password."}
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-export function IssuedLink({ issued, close }: { issued: Issued; close: () => void }) {
+export function IssuedLink({ issued, close }: { issued: IssuedInvitation; close: () => void }) {
   const { person, link, emailed, emailError, needsAcceptance } = issued;
-  const until = person?.linkExpiresAt === undefined ? "" : at(person.linkExpiresAt);
+  const until = person?.linkExpiresAt === undefined ? "" : formatTimePhrase(person.linkExpiresAt);
   const expiry = needsAcceptance
     ? ` They already have an account, and get the profile when they accept. The invitation expires ${until}.`
     : ` It works once, and expires ${until}.`;
@@ -148,7 +163,7 @@ export function IssuedLink({ issued, close }: { issued: Issued; close: () => voi
               {needsAcceptance ? "." : " privately: anyone who has it can log in as them."}
               {expiry}
             </p>
-            <Command what="the link">{link}</Command>
+            <CopyableCommand what="the link">{link}</CopyableCommand>
           </>
         )}
         {emailed && (

@@ -4,23 +4,23 @@ import { useRead } from "../../api";
 import { People, type Person, profileTitle } from "../../api/access/people";
 import { useSession } from "../../api/access/session";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
-  Empty,
+  EmptyState,
   Menu,
   Notice,
   Panel,
-  Quiet,
+  MutedText,
   SearchField,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   Time,
 } from "../../components";
 import { LoginPolicy } from "./login-policy";
 import { Disable, Enable, EndSessions, Remove, ResetCodes } from "./offboarding";
-import { ChangeProfile, Invite, type Issued, IssuedLink, Reset } from "./people-dialogs";
+import { ChangeProfile, Invite, type IssuedInvitation, IssuedLink, Reset } from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
@@ -59,7 +59,7 @@ export default function PeopleSection({ workspace }: SectionProps) {
   const read = useRead(People.method.list, { workspace: scope });
   const [search, setSearch] = useState("");
   const [action, setAction] = useState<Action>();
-  const [issued, setIssued] = useState<Issued>();
+  const [issued, setIssued] = useState<IssuedInvitation>();
   const mayWrite = session.can("members.write", workspace);
   const mayChange = ({ grants }: Person) =>
     session.can("members.write") || (mayWrite && grants.every((grant) => grant.workspace !== "*"));
@@ -72,11 +72,11 @@ export default function PeopleSection({ workspace }: SectionProps) {
       render: ({ email, settings, provider, oneTimeCodes }) => (
         <>
           <div>{settings?.name || email}</div>
-          <Quiet>
+          <MutedText>
             {[settings?.name && email, provider && `via ${provider}`, oneTimeCodes && "one-time codes"]
               .filter(Boolean)
               .join(" · ")}
-          </Quiet>
+          </MutedText>
         </>
       ),
     },
@@ -85,15 +85,15 @@ export default function PeopleSection({ workspace }: SectionProps) {
       title: "Profile",
       render: ({ grants }) =>
         grants.length === 0 ? (
-          <Quiet>No access</Quiet>
+          <MutedText>No access</MutedText>
         ) : (
           grants.map((grant) => (
             <div key={grant.workspace}>
               {profileTitle(grant.profile)}
-              <Quiet>
+              <MutedText>
                 {place(grant.workspace)}
                 {grant.external && " (mapped)"}
-              </Quiet>
+              </MutedText>
             </div>
           ))
         ),
@@ -167,18 +167,18 @@ export default function PeopleSection({ workspace }: SectionProps) {
           </span>
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ people }) =>
             people.some(matches) ? (
               <Table caption="People" columns={columns} rows={people.filter(matches)} keyOf={({ email }) => email} />
             ) : (
-              <Empty title={people.length === 0 ? "Nobody has been invited yet" : "Nobody matches your search"} />
+              <EmptyState title={people.length === 0 ? "Nobody has been invited yet" : "Nobody matches your search"} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {session.can("cluster.read") && <LoginPolicy />}
-      <AsCommand>sojourn user list</AsCommand>
+      <CliEquivalent>sojourn user list</CliEquivalent>
       {action?.kind === "invite" && <Invite {...shared} />}
       {action && action.kind !== "invite" && createElement(dialogs[action.kind], { ...shared, person: action.person })}
       {issued && !action && <IssuedLink issued={issued} close={() => setIssued(undefined)} />}

@@ -41,7 +41,7 @@ export interface Policy {
 
 export const units = { w: "weeks", d: "days", h: "hours", m: "minutes", s: "seconds" } as const;
 export type Unit = keyof typeof units;
-const seconds: Record<Unit, number> = { w: 604_800, d: 86_400, h: 3_600, m: 60, s: 1 };
+const secondsPerUnit: Record<Unit, number> = { w: 604_800, d: 86_400, h: 3_600, m: 60, s: 1 };
 
 /** A duration such as 1d12h, in the smallest unit that it uses. */
 function periodOf(text: string): Pick<Cap, "amount" | "unit"> {
@@ -51,14 +51,16 @@ function periodOf(text: string): Pick<Cap, "amount" | "unit"> {
   }));
   const unit = parts.at(-1)?.unit ?? "d";
   return {
-    amount: String(parts.reduce((sum, part) => sum + part.amount * seconds[part.unit], 0) / seconds[unit]),
+    amount: String(
+      parts.reduce((sum, part) => sum + part.amount * secondsPerUnit[part.unit], 0) / secondsPerUnit[unit],
+    ),
     unit,
   };
 }
 
 type Names = string | string[] | undefined;
 const namesOf = (names: Names) => [names ?? []].flat().map(String);
-const timeOf = (text: string) => text.replace(/^\d:/, "0$&");
+const padHour = (text: string) => text.replace(/^\d:/, "0$&");
 
 const readText = ({ title, description }: Partial<TopicText>) => ({
   title: String(title ?? ""),
@@ -69,7 +71,7 @@ const writeText = ({ title, description }: TopicText) => ({
   ...(description && { description }),
 });
 
-interface Stored {
+interface StoredPolicy {
   country?: string | null;
   channels?: Names;
   caps?: { of: Names; at_most: number; within: string; postpone?: boolean | string; max_delay?: string }[];
@@ -83,7 +85,7 @@ interface Stored {
 
 /** `text` is empty or has been validated by the server. */
 export function readPolicy(text: string): Policy {
-  const stored = (parseDocument(text).toJS() ?? {}) as Stored;
+  const stored = (parseDocument(text).toJS() ?? {}) as StoredPolicy;
   return {
     country: (stored.country ?? "").toUpperCase(),
     channels: namesOf(stored.channels),
@@ -105,8 +107,8 @@ export function readPolicy(text: string): Policy {
     })),
     quiet: (stored.quiet ?? []).map(({ of, from, to, zone = "UTC" }) => ({
       of: namesOf(of),
-      from: timeOf(String(from)),
-      to: timeOf(String(to)),
+      from: padHour(String(from)),
+      to: padHour(String(to)),
       zone,
     })),
   };

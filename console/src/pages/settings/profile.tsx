@@ -1,16 +1,26 @@
 // The user's name, time zone and formats, and this browser's appearance.
 import { useState } from "react";
-import { change } from "../../api";
+import { callWrite } from "../../api";
 import { People } from "../../api/access/people";
 import { refreshSession, useSession } from "../../api/access/session";
-import { Button, Choice, ErrorBox, Notice, Panel, Quiet, SelectField, TextField, useWrite } from "../../components";
-import { bind } from "../../components/submit";
+import {
+  Button,
+  ChoiceGroup,
+  ErrorBox,
+  Notice,
+  Panel,
+  MutedText,
+  SelectField,
+  TextField,
+  useWrite,
+} from "../../components";
+import { bindInput } from "../../components/submit";
 import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../styles/theme";
 import { fieldErrors } from "../../format/api-error";
 import { browserFormats, saveBrowserFormats } from "../../format/formats";
 import { myName, setMyName } from "../../format/me";
-import { decimal, numberFormats } from "../../format/numbers";
-import { dateFormats, moment, now, zoneName } from "../../format/times";
+import { formatDecimal, numberFormats } from "../../format/numbers";
+import { dateFormats, formatDateTime, now, zoneName } from "../../format/times";
 import style from "./settings.module.css";
 
 const themes: readonly (readonly [Theme, string])[] = [
@@ -38,9 +48,9 @@ function Details() {
     return { name, phone, timeZone, numberFormat, dateFormat, timeFormat };
   });
   const [saved, setSaved] = useState<typeof values>();
-  const field = (key: keyof typeof values) => bind(values[key], (value) => setValues({ ...values, [key]: value }));
+  const field = (key: keyof typeof values) => bindInput(values[key], (value) => setValues({ ...values, [key]: value }));
   const { submit, busy, error } = useWrite(async () => {
-    if (person) await change(People.method.updateSelf, { settings: values });
+    if (person) await callWrite(People.method.updateSelf, { settings: values });
     else {
       setMyName(values.name);
       saveBrowserFormats(values);
@@ -78,9 +88,9 @@ function Details() {
           <option value="">Browser default</option>
           {options(numberFormats)}
         </SelectField>
-        <Quiet>
-          It is {moment(now(), 0n)} in {zoneName()}. Numbers look like {decimal(1_234_567.8)}.
-        </Quiet>
+        <MutedText>
+          It is {formatDateTime(now(), 0n)} in {zoneName()}. Numbers look like {formatDecimal(1_234_567.8)}.
+        </MutedText>
         {rest && <ErrorBox error={rest} />}
         {saved === values && !error && <Notice tone="good">Profile saved.</Notice>}
         <Button type="submit" look="primary" disabled={busy}>
@@ -99,7 +109,7 @@ function Appearance() {
       <div className={style.form}>
         <div>
           <h3>Theme</h3>
-          <Choice
+          <ChoiceGroup
             label="Theme"
             value={look}
             options={themes}
@@ -111,7 +121,7 @@ function Appearance() {
         </div>
         <div>
           <h3>Density</h3>
-          <Choice
+          <ChoiceGroup
             label="Density"
             value={rows}
             options={densities}

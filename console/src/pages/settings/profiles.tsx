@@ -1,23 +1,23 @@
 // Permission profiles: the built-in ones, and custom sets of permissions.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Access, type PermissionInfo, type Profile } from "../../api/access/access";
 import { useSession } from "../../api/access/session";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
-  Check,
+  Checkbox,
   type Column,
-  Decision,
+  ConfirmDialog,
   Dialog,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   TextField,
 } from "../../components";
 import { myName } from "../../format/me";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { profileTitle } from "../../api/access/people";
 import style from "./access.module.css";
 import { useScope } from "./scope";
@@ -44,14 +44,14 @@ function EditProfile({ workspace, from, isNew, taken, available, close }: EditPr
   const isTaken = isNew && taken.includes(name);
   const profile = { name, description: description.trim(), permissions };
   return (
-    <Decision
+    <ConfirmDialog
       title={isNew ? "New profile" : `Edit ${name}`}
       verb={isNew ? "Create profile" : "Save profile"}
       wide
       ready={!isTaken}
       needs={[...(name === "" ? ["a name"] : []), ...(permissions.length === 0 ? ["a permission"] : [])]}
       close={close}
-      act={() => change(Access.method.putProfile, { workspace, profile, actor: myName() }).finally(refreshAll)}
+      act={() => callWrite(Access.method.putProfile, { workspace, profile, actor: myName() }).finally(refreshAll)}
       done={`Profile ${name} saved`}
     >
       {isNew ? (
@@ -70,7 +70,7 @@ function EditProfile({ workspace, from, isNew, taken, available, close }: EditPr
       <fieldset className={style.checks}>
         <legend>Permissions. You can only give those that you have.</legend>
         {available.map((one) => (
-          <Check
+          <Checkbox
             key={one.name}
             label={<code>{one.name}</code>}
             hint={one.description}
@@ -84,7 +84,7 @@ function EditProfile({ workspace, from, isNew, taken, available, close }: EditPr
           />
         ))}
       </fieldset>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -102,7 +102,7 @@ export default function Profiles({ place }: SectionProps) {
       main: true,
       render: ({ name, description }) => (
         <span className={style.cell}>
-          <span>{profileTitle(name)}</span> <Quiet>{description}</Quiet>
+          <span>{profileTitle(name)}</span> <MutedText>{description}</MutedText>
         </span>
       ),
     },
@@ -117,7 +117,7 @@ export default function Profiles({ place }: SectionProps) {
       render: (profile) =>
         permissionsOf(profile).length > 0 && (
           <Button small look="quiet" onClick={() => setDialog({ kind: "view", profile })}>
-            {many(permissionsOf(profile).length, "permission")}
+            {pluralise(permissionsOf(profile).length, "permission")}
           </Button>
         ),
     },
@@ -157,7 +157,7 @@ export default function Profiles({ place }: SectionProps) {
           </Button>
         }
       >
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {({ profiles }) => (
             <Table
               caption="Permission profiles"
@@ -166,15 +166,15 @@ export default function Profiles({ place }: SectionProps) {
               keyOf={(profile) => `${profile.workspace} ${profile.name}`}
             />
           )}
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>{`sojourn profile list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</AsCommand>
+      <CliEquivalent>{`sojourn profile list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</CliEquivalent>
       {dialog?.kind === "view" && dialog.profile && (
         <Dialog title={`Permissions of ${profileTitle(name)}`} close={close} wide>
           <ul className={style.body}>
             {permissionsOf(dialog.profile).map((one) => (
               <li key={one.name}>
-                <code>{one.name}</code> <Quiet>{one.description}</Quiet>
+                <code>{one.name}</code> <MutedText>{one.description}</MutedText>
               </li>
             ))}
           </ul>
@@ -191,16 +191,16 @@ export default function Profiles({ place }: SectionProps) {
         />
       )}
       {dialog?.kind === "delete" && (
-        <Decision
+        <ConfirmDialog
           title={`Delete ${name}?`}
           verb="Delete profile"
           danger
           close={close}
-          act={() => change(Access.method.deleteProfile, { workspace, name, actor: myName() }).finally(refreshAll)}
+          act={() => callWrite(Access.method.deleteProfile, { workspace, name, actor: myName() }).finally(refreshAll)}
           done={`Profile ${name} deleted`}
         >
           <p>You can’t delete a profile while a person or application has it.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </>
   );

@@ -1,30 +1,30 @@
 // OpenID Connect providers, and the rules that turn their groups into profiles.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { startLoginTest } from "../../api/access/login-tests";
 import { type LoginProvider, People, profileTitle } from "../../api/access/people";
 import { useSession } from "../../api/access/session";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
-  Command,
-  Decision,
-  Empty,
+  CopyableCommand,
+  ConfirmDialog,
+  EmptyState,
   ErrorBox,
   IconButton,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   Table,
   TextField,
   useWrite,
 } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
-import { draftOf, SecretField } from "../../components/secret-field";
-import { bind } from "../../components/submit";
-import { number } from "../../format/numbers";
+import { secretDraftOf, SecretField } from "../../components/secret-field";
+import { bindInput } from "../../components/submit";
+import { formatNumber } from "../../format/numbers";
 import { useProfiles } from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
@@ -38,7 +38,7 @@ interface Rule {
 }
 
 function RuleFields({ rule, set, remove }: { rule: Rule; set: (rule: Rule) => void; remove: () => void }) {
-  const field = (key: Exclude<keyof Rule, "key">) => bind(rule[key], (value) => set({ ...rule, [key]: value }));
+  const field = (key: Exclude<keyof Rule, "key">) => bindInput(rule[key], (value) => set({ ...rule, [key]: value }));
   const profiles = useProfiles(rule.workspace).map(({ name }) => name);
   const names = new Set([...profiles.filter((name) => name !== "super_admin" && name !== "external"), rule.profile]);
   return (
@@ -58,7 +58,7 @@ function RuleFields({ rule, set, remove }: { rule: Rule; set: (rule: Rule) => vo
   );
 }
 
-const words = (text: string) => text.split(/[\s,]+/).filter(Boolean);
+const splitWords = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
 interface EditProps {
   provider?: LoginProvider;
@@ -67,7 +67,7 @@ interface EditProps {
   close: () => void;
 }
 
-function Edit({ provider, taken, workspace, close }: EditProps) {
+function EditDialog({ provider, taken, workspace, close }: EditProps) {
   const [values, setValues] = useState({
     name: provider?.name ?? "",
     title: provider?.title ?? "",
@@ -78,20 +78,20 @@ function Edit({ provider, taken, workspace, close }: EditProps) {
     trustedAudiences: provider?.trustedAudiences.join(" ") ?? "",
   });
   const secrets = useSecretFields("*");
-  const [secret, setSecret] = useState(draftOf(provider?.secretEnv, provider?.secretFile));
+  const [secret, setSecret] = useState(secretDraftOf(provider?.secretEnv, provider?.secretFile));
   const [rules, setRules] = useState<Rule[]>(
     provider?.rules.map(({ claim, value, workspace, profile }, key) => ({ key, claim, value, workspace, profile })) ??
       [],
   );
-  const field = (key: keyof typeof values) => bind(values[key], (value) => setValues({ ...values, [key]: value }));
+  const field = (key: keyof typeof values) => bindInput(values[key], (value) => setValues({ ...values, [key]: value }));
   const redirectUrl = provider?.redirectUrl ?? `${location.origin}/login/callback/${values.name || "NAME"}`;
   const duplicate = !provider && taken.includes(values.name);
   const act = async () => {
     const saving = secrets.begin(values.name, "");
     const { env, file } = await saving.locate(secret, "client_secret");
-    const lists = { scopes: words(values.scopes), trustedAudiences: words(values.trustedAudiences) };
+    const lists = { scopes: splitWords(values.scopes), trustedAudiences: splitWords(values.trustedAudiences) };
     const next = { ...values, ...lists, secretEnv: env, secretFile: file, rules, redirectUrl };
-    await change(People.method.putProvider, { provider: next }, 20_000).finally(refreshAll);
+    await callWrite(People.method.putProvider, { provider: next }, 20_000).finally(refreshAll);
     await saving.finish();
   };
   const addRule = () =>
@@ -100,7 +100,7 @@ function Edit({ provider, taken, workspace, close }: EditProps) {
       { key: (rules.at(-1)?.key ?? 0) + 1, claim: "groups", value: "", workspace, profile: "standard" },
     ]);
   return (
-    <Decision
+    <ConfirmDialog
       title={provider ? `Edit ${provider.name}` : "New login provider"}
       verb="Save provider"
       wide
@@ -121,8 +121,8 @@ function Edit({ provider, taken, workspace, close }: EditProps) {
         <TextField label="Title" hint="Shown on the login page." {...field("title")} />
       </div>
       <div>
-        <Quiet>Register this redirect URL with the provider:</Quiet>
-        <Command what="the redirect URL">{redirectUrl}</Command>
+        <MutedText>Register this redirect URL with the provider:</MutedText>
+        <CopyableCommand what="the redirect URL">{redirectUrl}</CopyableCommand>
       </div>
       <div className={style.pair}>
         <TextField label="Issuer URL" placeholder="https://" inputMode="url" {...field("issuer")} />
@@ -148,10 +148,10 @@ function Edit({ provider, taken, workspace, close }: EditProps) {
       </div>
       <div className={style.section}>
         <h3>Rules</h3>
-        <Quiet>
+        <MutedText>
           At each login, a person gets the profiles of all matching rules. The workspace * means all. Without a matching
           rule, people need an invitation.
-        </Quiet>
+        </MutedText>
         {rules.map((rule) => (
           <RuleFields
             key={rule.key}
@@ -164,7 +164,7 @@ function Edit({ provider, taken, workspace, close }: EditProps) {
           Add rule
         </Button>
       </div>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -177,7 +177,7 @@ export default function Providers({ workspace }: SectionProps) {
   const columns: Column<LoginProvider>[] = [
     { key: "title", title: "Provider", main: true, render: ({ title }) => title },
     { key: "issuer", title: "Issuer", render: ({ issuer }) => issuer },
-    { key: "rules", title: "Rules", number: true, render: ({ rules }) => number(rules.length) },
+    { key: "rules", title: "Rules", number: true, render: ({ rules }) => formatNumber(rules.length) },
     {
       key: "actions",
       title: "Actions",
@@ -211,22 +211,22 @@ export default function Providers({ workspace }: SectionProps) {
           )
         }
       >
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ providers }) =>
             providers.length === 0 ? (
-              <Empty title="No login providers yet">
+              <EmptyState title="No login providers yet">
                 Connect an OpenID Connect provider to let people log in with their company account.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table caption="Login providers" columns={columns} rows={providers} keyOf={({ name }) => name} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {test.error && <ErrorBox error={test.error} />}
-      <AsCommand>sojourn provider list</AsCommand>
+      <CliEquivalent>sojourn provider list</CliEquivalent>
       {form && (
-        <Edit
+        <EditDialog
           {...form}
           taken={read.data?.providers.map(({ name }) => name) ?? []}
           workspace={workspace}
@@ -234,16 +234,16 @@ export default function Providers({ workspace }: SectionProps) {
         />
       )}
       {deleting !== undefined && (
-        <Decision
+        <ConfirmDialog
           title={`Delete ${deleting}`}
           verb="Delete provider"
           danger
           close={() => setDeleting(undefined)}
-          act={() => change(People.method.deleteProvider, { name: deleting }).finally(refreshAll)}
+          act={() => callWrite(People.method.deleteProvider, { name: deleting }).finally(refreshAll)}
           done={`Provider ${deleting} deleted`}
         >
           <p>Everyone who uses it is logged out, and can’t log in until you add it again.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </>
   );

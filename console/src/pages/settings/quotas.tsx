@@ -1,29 +1,29 @@
 // The workspace's quotas, and how much of each is used.
 import { useState } from "react";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { useSession } from "../../api/access/session";
 import { QUOTAS, type QuotaUsage, useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
-import { Button, Decision, Panel, Quiet, Shown, TextField } from "../../components";
-import { bind } from "../../components/submit";
+import { Button, ConfirmDialog, Panel, MutedText, ReadResult, TextField } from "../../components";
+import { bindInput } from "../../components/submit";
 import { myName } from "../../format/me";
-import { number, percent } from "../../format/numbers";
-import { now, span } from "../../format/times";
+import { formatNumber, formatPercent } from "../../format/numbers";
+import { now, formatDuration } from "../../format/times";
 import style from "./quotas.module.css";
 import type { SectionProps } from "./sections";
 
-type Key = (typeof QUOTAS)[number]["key"];
+type QuotaKey = (typeof QUOTAS)[number]["key"];
 
 const isValid = (text: string) => /^\d{0,12}$/.test(text.trim());
 
 function EditDialog({ workspace, usage, close }: { workspace: string; usage: QuotaUsage[]; close: () => void }) {
-  const [edits, setEdits] = useState<Partial<Record<Key, string>>>({});
+  const [edits, setEdits] = useState<Partial<Record<QuotaKey, string>>>({});
   const save = async () => {
     const quotas = Object.fromEntries(Object.entries(edits).map(([key, text]) => [key, BigInt(text)]));
-    await change(Workspaces.method.setQuotas, { ...quotas, workspace, actor: myName() });
+    await callWrite(Workspaces.method.setQuotas, { ...quotas, workspace, actor: myName() });
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Edit quotas"
       verb="Save quotas"
       done="Quotas saved"
@@ -41,11 +41,11 @@ function EditDialog({ workspace, usage, close }: { workspace: string; usage: Quo
             inputMode="numeric"
             placeholder="No limit"
             error={isValid(text) ? undefined : "Enter a whole number of up to 12 digits."}
-            {...bind(text, (value) => setEdits({ ...edits, [key]: value }))}
+            {...bindInput(text, (value) => setEdits({ ...edits, [key]: value }))}
           />
         );
       })}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -55,7 +55,7 @@ function Usage({ title, effect, usage }: { title: string; effect: string; usage:
     return (
       <li className={style.quota}>
         <b>{title}</b>
-        <Quiet>{used === undefined ? "No limit" : `${number(used)} used, no limit`}</Quiet>
+        <MutedText>{used === undefined ? "No limit" : `${formatNumber(used)} used, no limit`}</MutedText>
       </li>
     );
   }
@@ -64,7 +64,7 @@ function Usage({ title, effect, usage }: { title: string; effect: string; usage:
     <li className={style.quota} data-state={reached ? "reached" : warning ? "warning" : undefined}>
       <b>{title}</b>
       <span>
-        {number(count)} of {number(limit)} ({percent(count, limit)})
+        {formatNumber(count)} of {formatNumber(limit)} ({formatPercent(count, limit)})
       </span>
       <progress aria-label={title} value={Number(count)} max={Number(limit)} />
       <p>
@@ -86,7 +86,7 @@ export default function Quotas({ workspace }: SectionProps) {
   );
   return (
     <Panel title="Quotas and usage" beside={mayEdit && read.data && edit}>
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ usage, resetsAt, workspace: record }) => (
           <>
             <ul className={style.quotas}>
@@ -95,15 +95,15 @@ export default function Quotas({ workspace }: SectionProps) {
                 return found && <Usage key={quota} title={title} effect={effect} usage={found} />;
               })}
             </ul>
-            <Quiet>
+            <MutedText>
               Daily quotas reset at midnight ({record?.timeZone}), in{" "}
-              {span(Math.max(0, Number(resetsAt - now()) / 1e6))}.
+              {formatDuration(Math.max(0, Number(resetsAt - now()) / 1e6))}.
               {!mayEdit && " A super administrator can change quotas."}
-            </Quiet>
+            </MutedText>
             {editing && <EditDialog workspace={workspace} usage={usage} close={() => setEditing(false)} />}
           </>
         )}
-      </Shown>
+      </ReadResult>
     </Panel>
   );
 }

@@ -6,7 +6,7 @@ test.each([
   ["smtps://mail.example.org", "mail.example.org", "", "implicit"],
   ["smtp://[::1]:25?tls=none", "[::1]", "25", "none"],
   ["smtp://mx", "mx", "", "automatic"],
-])("%s survives the form", (url, host, port, encryption) => {
+])("the relay URL %s is unchanged after splitting and joining", (url, host, port, encryption) => {
   expect(splitRelay(url)).toEqual({ host, port, encryption });
   expect(joinRelay(splitRelay(url))).toBe(url);
 });

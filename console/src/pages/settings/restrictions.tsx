@@ -1,25 +1,25 @@
 // The senders and destinations that the workspace may use.
 import { useState } from "react";
-import { change, refreshAll } from "../../api";
+import { callWrite, refreshAll } from "../../api";
 import { Restrictions } from "../../api/workspaces/restrictions";
 import { useSession } from "../../api/access/session";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import {
   announce,
-  AsCommand,
+  CliEquivalent,
   Button,
-  Check,
+  Checkbox,
   Dialog,
   ErrorBox,
   Notice,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   TextArea,
   useWrite,
 } from "../../components";
 import dialog from "../../components/dialog.module.css";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { myName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
@@ -55,7 +55,7 @@ interface EditProps {
   close: () => void;
 }
 
-function Edit({ workspace, list, entries: current, close }: EditProps) {
+function EditDialog({ workspace, list, entries: current, close }: EditProps) {
   // Saving sends only the difference from these initial entries, so other users' additions are kept.
   const [entries] = useState(current);
   const [restricted, setRestricted] = useState(entries !== undefined);
@@ -66,12 +66,12 @@ function Edit({ workspace, list, entries: current, close }: EditProps) {
     const clear = entries === undefined && add.length === 0;
     const request = { workspace, [list.key]: restricted ? { add, remove, clear } : { unrestricted: true } };
     if (restricted && !confirmed) {
-      const dryRun = (edit: object) => change(Restrictions.method.set, { ...edit, workspace, dryRun: true });
+      const dryRun = (edit: object) => callWrite(Restrictions.method.set, { ...edit, workspace, dryRun: true });
       const [before, after] = await Promise.all([dryRun({}), dryRun(request)]);
       const blocked = after.warnings.filter((warning) => !before.warnings.includes(warning));
       if (blocked.length > 0) return blocked;
     }
-    await change(Restrictions.method.set, { ...request, actor: myName() }).finally(refreshAll);
+    await callWrite(Restrictions.method.set, { ...request, actor: myName() }).finally(refreshAll);
     announce(`${list.title} saved`);
     close();
     return undefined;
@@ -86,13 +86,13 @@ function Edit({ workspace, list, entries: current, close }: EditProps) {
         }}
       >
         <div className={dialog.body}>
-          <Check
+          <Checkbox
             label={`Allow only the listed ${list.key}`}
             data-first
             checked={restricted}
             onChange={({ target }) => setRestricted(target.checked)}
           />
-          {restricted && <TextArea code label="Entries" hint={list.hint} rows={6} {...bind(text, setText)} />}
+          {restricted && <TextArea code label="Entries" hint={list.hint} rows={6} {...bindInput(text, setText)} />}
           {data && (
             <Notice tone="warn">
               <b>This change affects what the workspace sends now:</b>
@@ -130,7 +130,7 @@ export default function RestrictionsSection({ workspace }: SectionProps) {
         );
         return (
           <Panel key={list.key} title={list.title} beside={mayEdit && read.data && edit}>
-            <Shown read={read}>
+            <ReadResult read={read}>
               {() => (
                 <div className={style.section}>
                   <p>{entries === undefined ? list.any : entries.length === 0 ? list.none : list.some}</p>
@@ -145,14 +145,19 @@ export default function RestrictionsSection({ workspace }: SectionProps) {
                   )}
                 </div>
               )}
-            </Shown>
+            </ReadResult>
           </Panel>
         );
       })}
-      {!mayEdit && <Quiet>A super administrator can change these restrictions.</Quiet>}
-      <AsCommand>sojourn workspace restrict</AsCommand>
+      {!mayEdit && <MutedText>A super administrator can change these restrictions.</MutedText>}
+      <CliEquivalent>sojourn workspace restrict</CliEquivalent>
       {editing && (
-        <Edit workspace={workspace} list={editing} entries={entriesOf(editing)} close={() => setEditing(undefined)} />
+        <EditDialog
+          workspace={workspace}
+          list={editing}
+          entries={entriesOf(editing)}
+          close={() => setEditing(undefined)}
+        />
       )}
     </>
   );

@@ -1,7 +1,7 @@
 // Lets people with a grant on `*` switch a section between this workspace and the whole cluster.
-import { go } from "../../routing";
+import { navigate } from "../../routing";
 import { useSession } from "../../api/access/session";
-import { Choice } from "../../components";
+import { ChoiceGroup } from "../../components";
 import type { SectionProps } from "./sections";
 
 const scopes = [
@@ -15,12 +15,12 @@ export function useScope(place: SectionProps["place"], permission: string) {
   const wide = allowed && (place.rest ?? []).some(([key, value]) => key === "scope" && value === "cluster");
   const choose = (next: string) => {
     const rest = (place.rest ?? []).filter(([key]) => key !== "scope" && key !== "customer");
-    go({ ...place, at: undefined, rest: next === "cluster" ? [["scope", next], ...rest] : rest }, true);
+    navigate({ ...place, at: undefined, rest: next === "cluster" ? [["scope", next], ...rest] : rest }, true);
   };
   return {
     scope: wide ? "*" : place.workspace,
     control: allowed && (
-      <Choice label="Scope" value={wide ? "cluster" : "workspace"} options={scopes} choose={choose} />
+      <ChoiceGroup label="Scope" value={wide ? "cluster" : "workspace"} options={scopes} choose={choose} />
     ),
   };
 }

@@ -2,9 +2,9 @@
 import { useState } from "react";
 import { refreshAll } from "../../api";
 import type { Secret, SecretStore } from "../../api/integrations/secrets";
-import { Decision, Notice, TextField, useWho } from "../../components";
+import { ConfirmDialog, Notice, TextField, useActorFields } from "../../components";
 import { SecretInput } from "../../components/secret-field";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 
 export const usersOf = ({ usedBy }: Secret) => usedBy.map(({ kind, name }) => `${kind} ${name}`).join(", ");
 
@@ -21,7 +21,7 @@ interface Props {
 }
 
 export function SetSecret({ store, secret, close }: Props & { secret?: Secret }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [name, setName] = useState(secret?.name ?? "");
   const [value, setValue] = useState("");
   const [isSent, setSent] = useState(false);
@@ -36,7 +36,7 @@ export function SetSecret({ store, secret, close }: Props & { secret?: Secret })
     setSent(false);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={secret ? `${secret.savedAt === undefined ? "Set" : "Replace"} ${secret.name}` : "New secret"}
       verb="Save secret"
       ready={problem === undefined}
@@ -47,22 +47,22 @@ export function SetSecret({ store, secret, close }: Props & { secret?: Secret })
     >
       {secret && secret.usedBy.length > 0 && <p>The value takes effect immediately for {usersOf(secret)}.</p>}
       {who.fields}
-      {!secret && <TextField label="Name" error={problem} data-first {...bind(name, rename)} />}
+      {!secret && <TextField label="Name" error={problem} data-first {...bindInput(name, rename)} />}
       <SecretInput
         label="Value"
         hint="It is stored encrypted, and nobody can view it afterwards."
         data-first={secret ? "" : undefined}
-        {...bind(value, setValue)}
+        {...bindInput(value, setValue)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function RemoveSecret({ store, secret, close }: Props & { secret: Secret }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const isUsed = secret.usedBy.length > 0;
   return (
-    <Decision
+    <ConfirmDialog
       title={`Remove ${secret.name}`}
       verb="Remove secret"
       danger
@@ -74,6 +74,6 @@ export function RemoveSecret({ store, secret, close }: Props & { secret: Secret 
       {isUsed && <Notice tone="warn">Requests will fail for {usersOf(secret)} until you set it again.</Notice>}
       <p>You can’t undo this. To invalidate the secret, also revoke it in the application that issued it.</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

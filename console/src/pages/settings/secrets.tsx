@@ -1,20 +1,32 @@
 // The stored secrets of the workspace, or of the cluster's login providers.
 import { useState } from "react";
 import { type Secret, useSecrets } from "../../api/integrations/secrets";
-import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag, Time } from "../../components";
+import {
+  CliEquivalent,
+  Button,
+  type Column,
+  EmptyState,
+  Notice,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+  Tag,
+  Time,
+} from "../../components";
 import { useScope } from "./scope";
 import { RemoveSecret, SetSecret, usersOf } from "./secret-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 
-const plain = (message: string) => message.replaceAll("`", "");
+const stripBackticks = (message: string) => message.replaceAll("`", "");
 
-function State({ secret: { savedAt, actor, problem } }: { secret: Secret }) {
+function SecretStatus({ secret: { savedAt, actor, problem } }: { secret: Secret }) {
   if (savedAt === undefined) return <Tag tone="warn">Not set</Tag>;
   if (problem !== "") return <Tag tone="bad">Can’t be decrypted</Tag>;
   return (
     <span>
-      <Time at={savedAt} /> {actor !== "" && <Quiet>by {actor}</Quiet>}
+      <Time at={savedAt} /> {actor !== "" && <MutedText>by {actor}</MutedText>}
     </span>
   );
 }
@@ -27,8 +39,8 @@ export default function Secrets({ place }: SectionProps) {
   const problem = store.all.find((secret) => secret.problem !== "")?.problem;
   const columns: Column<Secret>[] = [
     { key: "name", title: "Name", main: true, render: ({ name }) => <code>{name}</code> },
-    { key: "saved", title: "Saved", render: (secret) => <State secret={secret} /> },
-    { key: "used", title: "Used by", render: (secret) => usersOf(secret) || <Quiet>Nothing</Quiet> },
+    { key: "saved", title: "Saved", render: (secret) => <SecretStatus secret={secret} /> },
+    { key: "used", title: "Used by", render: (secret) => usersOf(secret) || <MutedText>Nothing</MutedText> },
     {
       key: "actions",
       title: "Actions",
@@ -51,8 +63,8 @@ export default function Secrets({ place }: SectionProps) {
   ];
   return (
     <>
-      {store.unavailable && <Notice tone="warn">Secrets can’t be stored: {plain(store.unavailable)}.</Notice>}
-      {problem && !store.unavailable && <Notice tone="bad">This node {plain(problem)}.</Notice>}
+      {store.unavailable && <Notice tone="warn">Secrets can’t be stored: {stripBackticks(store.unavailable)}.</Notice>}
+      {problem && !store.unavailable && <Notice tone="bad">This node {stripBackticks(problem)}.</Notice>}
       <Panel
         title={scope === "*" ? "Secrets of login and email providers" : "Secrets"}
         flush
@@ -67,20 +79,20 @@ export default function Secrets({ place }: SectionProps) {
           </span>
         }
       >
-        <Shown read={store.read}>
+        <ReadResult read={store.read}>
           {({ secrets }) =>
             secrets.length === 0 ? (
-              <Empty title="No secrets yet">
+              <EmptyState title="No secrets yet">
                 The keys and passwords that you enter when connecting an application are listed here. They are stored
                 encrypted, and nobody can view them.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table caption="Secrets" columns={columns} rows={secrets} keyOf={({ name }) => name} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>{scope === "*" ? "sojourn secret list --cluster" : "sojourn secret list"}</AsCommand>
+      <CliEquivalent>{scope === "*" ? "sojourn secret list --cluster" : "sojourn secret list"}</CliEquivalent>
       {setting && <SetSecret {...setting} store={store} close={() => setSetting(undefined)} />}
       {removing && <RemoveSecret store={store} secret={removing} close={() => setRemoving(undefined)} />}
     </>

@@ -1,41 +1,41 @@
 // The user's password, one-time codes and sessions.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { type LoginSession, People } from "../../api/access/people";
 import { useSession } from "../../api/access/session";
 import {
   Button,
   type Column,
-  Decision,
+  ConfirmDialog,
   ErrorBox,
   Notice,
   Panel,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   TextField,
   Time,
   useWrite,
 } from "../../components";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { OneTimeCodes } from "./one-time-codes";
 import style from "./settings.module.css";
 
-const blank = { currentPassword: "", newPassword: "", repeated: "" };
+const blankPasswords = { currentPassword: "", newPassword: "", repeated: "" };
 
 function Password({ email }: { email: string }) {
-  const [values, setValues] = useState(blank);
+  const [values, setValues] = useState(blankPasswords);
   const { currentPassword, newPassword, repeated } = values;
-  const field = (key: keyof typeof blank) => ({
+  const field = (key: keyof typeof blankPasswords) => ({
     type: "password",
     required: true,
     autoComplete: key === "currentPassword" ? "current-password" : "new-password",
-    ...bind(values[key], (value) => setValues({ ...values, [key]: value })),
+    ...bindInput(values[key], (value) => setValues({ ...values, [key]: value })),
   });
   const { submit, busy, done, error } = useWrite(async () => {
-    await change(People.method.changePassword, { currentPassword, newPassword }, 20_000);
-    setValues(blank);
+    await callWrite(People.method.changePassword, { currentPassword, newPassword }, 20_000);
+    setValues(blankPasswords);
     await refreshAll();
   });
   const { errors, rest } = fieldErrors(error, { current: "current_password", next: "new_password" });
@@ -109,24 +109,24 @@ function Sessions() {
         )
       }
     >
-      <Shown read={read}>
+      <ReadResult read={read}>
         {({ sessions }) => <Table caption="Sessions" columns={columns} rows={sessions} keyOf={({ id }) => id} />}
-      </Shown>
+      </ReadResult>
       {ending && (
-        <Decision
+        <ConfirmDialog
           title={ending === "others" ? "End all other sessions" : "End this session"}
           verb={ending === "others" ? "End sessions" : "End session"}
           danger
           close={() => setEnding(undefined)}
           act={() =>
-            change(People.method.endSession, ending === "others" ? { others: true } : { id: ending.id }).finally(
+            callWrite(People.method.endSession, ending === "others" ? { others: true } : { id: ending.id }).finally(
               refreshAll,
             )
           }
           done="Logged out"
         >
           <p>You will have to log in again on {ending === "others" ? "your other devices" : "that device"}.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </Panel>
   );

@@ -1,26 +1,26 @@
 // The cluster's email provider, sender, public URL and tracking.
 import { useState } from "react";
 import { Link } from "../../routing";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { EmailSetup, type EmailSetupStatus, Secrets, Source } from "../../api/messaging/email-setup";
 import {
   Button,
-  Check,
-  Decision,
+  Checkbox,
+  ConfirmDialog,
   ErrorBox,
   Notice,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   TextField,
   useWrite,
 } from "../../components";
 import { ExposureWarning } from "../../components/exposure-warning";
-import { bind } from "../../components/submit";
+import { bindInput } from "../../components/submit";
 import { fieldErrors } from "../../format/api-error";
 import { myName } from "../../format/me";
-import { sentence } from "../../format/states";
+import { toSentence } from "../../format/states";
 import { ENCRYPTIONS, joinRelay, type RelayAddress, splitRelay } from "./relay-url";
 import style from "./settings.module.css";
 
@@ -40,27 +40,27 @@ type Values = ReturnType<typeof valuesOf>;
 
 function CreateKey({ created, close }: { created: (file: string) => void; close: () => void }) {
   const create = async () => {
-    created((await change(Secrets.method.createKey, { actor: myName() })).file);
+    created((await callWrite(Secrets.method.createKey, { actor: myName() })).file);
     await refreshAll();
   };
   return (
-    <Decision title="Create an encryption key?" verb="Create key" done="Key created" close={close} act={create}>
+    <ConfirmDialog title="Create an encryption key?" verb="Create key" done="Key created" close={close} act={create}>
       <p>The key encrypts this password and your other secrets. It is saved in the server’s data directory.</p>
       <Notice tone="warn">
         Backups do not include the key, so keep a copy elsewhere. You need it to restore your secrets, and on every node
         that joins this one.
       </Notice>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Removal({ close }: { close: () => void }) {
+function RemoveDialog({ close }: { close: () => void }) {
   const remove = async () => {
-    await change(EmailSetup.method.delete, { actor: myName() });
+    await callWrite(EmailSetup.method.delete, { actor: myName() });
     await refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Remove the email provider?"
       verb="Remove provider"
       done="Provider removed"
@@ -72,7 +72,7 @@ function Removal({ close }: { close: () => void }) {
         Every workspace will skip its emails, including those that are waiting. To send them later, pause sending
         instead.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -93,12 +93,12 @@ function Form({ status }: { status: EmailSetupStatus }) {
   const isChanged = Object.keys(edits).length > 0;
 
   const save = useWrite(async () => {
-    await change(EmailSetup.method.put, { ...request, actor: myName() });
+    await callWrite(EmailSetup.method.put, { ...request, actor: myName() });
     await refreshAll();
     setEdits({});
   });
   const test = useWrite((to: string) =>
-    change(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, sendTimeout),
+    callWrite(EmailSetup.method.sendTest, { to, ...(isChanged && request) }, sendTimeout),
   );
   const mayTest = !test.busy && to.trim() !== "" && values.host.trim() !== "";
   const edit = (part: Partial<Values>) => {
@@ -115,7 +115,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
     to: "to",
   });
   const field = (key: Exclude<keyof Values, "tracking" | "encryption">) => ({
-    ...bind(values[key], (value) => edit({ [key]: value })),
+    ...bindInput(values[key], (value) => edit({ [key]: value })),
     error: key === "port" ? undefined : errors[key],
     disabled: isFixed || (key === "publicUrl" && status.publicUrlIsConfigured),
   });
@@ -127,7 +127,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
       <form className={style.content} onSubmit={save.submit}>
         <Panel title="Email provider">
           <div className={style.form}>
-            <Quiet>Copy the SMTP details from your provider. All workspaces send through it.</Quiet>
+            <MutedText>Copy the SMTP details from your provider. All workspaces send through it.</MutedText>
             <TextField
               label="SMTP host"
               required
@@ -176,7 +176,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
               <Notice tone="warn">
                 {status.canCreateKey
                   ? "This server needs an encryption key before it can store a password."
-                  : sentence(status.keyProblem)}
+                  : toSentence(status.keyProblem)}
               </Notice>
             )}
             {needsKey && status.canCreateKey && <Button onClick={() => setAsking("key")}>Create a key…</Button>}
@@ -209,7 +209,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
             {PRIVATE_URL.test(publicUrl) && (
               <Notice tone="warn">Readers outside your network cannot reach this address.</Notice>
             )}
-            <Check
+            <Checkbox
               label="Track opens and clicks"
               hint="You may need your readers’ consent."
               disabled={isFixed}
@@ -226,7 +226,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
               placeholder="you@example.com"
               hint={!isFixed && "The test uses the settings above, even before you save them."}
               error={errors.to}
-              {...bind(to, setTo)}
+              {...bindInput(to, setTo)}
               onKeyDown={(event) => {
                 if (event.key !== "Enter") return;
                 // Enter should send the test email, not submit the form with untested settings.
@@ -256,19 +256,19 @@ function Form({ status }: { status: EmailSetupStatus }) {
               Save settings
             </Button>
             {status.source === Source.SAVED && <Button onClick={() => setAsking("removal")}>Remove provider…</Button>}
-            {needsKey && <Quiet>Saving a password needs an encryption key.</Quiet>}
+            {needsKey && <MutedText>Saving a password needs an encryption key.</MutedText>}
           </div>
         )}
       </form>
       {asking === "key" && <CreateKey created={setKeyFile} close={() => setAsking(undefined)} />}
-      {asking === "removal" && <Removal close={() => setAsking(undefined)} />}
+      {asking === "removal" && <RemoveDialog close={() => setAsking(undefined)} />}
     </>
   );
 }
 
 export default function Sending() {
   return (
-    <Shown read={useRead(EmailSetup.method.get, {})}>
+    <ReadResult read={useRead(EmailSetup.method.get, {})}>
       {(status) =>
         status.source === Source.INBOX ? (
           <Panel title="Email provider">
@@ -281,6 +281,6 @@ export default function Sending() {
           <Form status={status} />
         )
       }
-    </Shown>
+    </ReadResult>
   );
 }

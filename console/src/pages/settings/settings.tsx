@@ -1,7 +1,7 @@
 import { Suspense } from "react";
-import { go, Link } from "../../routing";
+import { navigate, Link } from "../../routing";
 import { useSession } from "../../api/access/session";
-import { Empty, Page, Panel, Picker, Waiting } from "../../components";
+import { EmptyState, Page, Panel, Picker, LoadingSkeleton } from "../../components";
 import { GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";
 import style from "./settings.module.css";
 
@@ -36,17 +36,19 @@ export default function SettingsPage({ place }: Pick<SectionProps, "place">) {
             placeholder="Choose a page"
             value={place.part}
             options={sections.map(({ id, title, group }) => ({ value: id, label: title, group }))}
-            choose={(part) => go({ page: "settings", part })}
+            choose={(part) => navigate({ page: "settings", part })}
           />
         </div>
         <div className={style.content}>
           {current ? (
-            <Suspense fallback={<Waiting />}>
+            <Suspense fallback={<LoadingSkeleton />}>
               <current.page place={place} workspace={place.workspace} />
             </Suspense>
           ) : (
             <Panel>
-              <Empty title="You don’t have access to these settings">An administrator can give you access.</Empty>
+              <EmptyState title="You don’t have access to these settings">
+                An administrator can give you access.
+              </EmptyState>
             </Panel>
           )}
         </div>

@@ -1,10 +1,10 @@
 // The dialogs that create and change an event stream.
 import { useState } from "react";
-import { change, Journeys, refreshAll, useRead } from "../../api";
+import { callWrite, Journeys, refreshAll, useRead } from "../../api";
 import { type EventStream, EventStreams } from "../../api/integrations/event-streams";
-import { Check, Decision, Notice, SelectField, TextField, useWho } from "../../components";
-import { bind } from "../../components/submit";
-import { localTime, micros, parseLocalTime, zoneName } from "../../format/times";
+import { Checkbox, ConfirmDialog, Notice, SelectField, TextField, useActorFields } from "../../components";
+import { bindInput } from "../../components/submit";
+import { localTime, toMicros, parseLocalTime, zoneName } from "../../format/times";
 import style from "./access.module.css";
 
 const TYPES = [
@@ -40,12 +40,12 @@ interface ChecksProps {
   choose: (values: string[]) => void;
 }
 
-function Checks({ legend, options, chosen, choose }: ChecksProps) {
+function CheckboxGroup({ legend, options, chosen, choose }: ChecksProps) {
   return (
     <fieldset className={style.checks}>
       <legend>{legend}</legend>
       {options.map(([value, label]) => (
-        <Check
+        <Checkbox
           key={value}
           label={label}
           checked={chosen.includes(value)}
@@ -57,7 +57,7 @@ function Checks({ legend, options, chosen, choose }: ChecksProps) {
 }
 
 export function PutStream({ workspace, stream, close }: Props & { stream: EventStream | undefined }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const saved = useRead(Journeys.method.listEndpoints, { workspace }).data;
   const published = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const [name, setName] = useState(stream?.name ?? "");
@@ -73,14 +73,14 @@ export function PutStream({ workspace, stream, close }: Props & { stream: EventS
     : "Use lowercase letters, digits, underscores and hyphens, starting with a letter.";
   const sizeError = /^([1-9]\d{0,2}|1000)?$/.test(size) ? undefined : "Enter a number from 1 to 1,000.";
   const act = () =>
-    change(EventStreams.method.put, {
+    callWrite(EventStreams.method.put, {
       workspace,
       actor: who.actor(),
       onlyCreate: !stream,
       stream: { name, endpoint, journeys, types, includeImported, batchSize: Number(size) },
     }).finally(refreshAll);
   return (
-    <Decision
+    <ConfirmDialog
       title={stream ? `Edit ${stream.name}` : "New event stream"}
       verb="Save stream"
       ready={!nameError && !sizeError}
@@ -92,26 +92,26 @@ export function PutStream({ workspace, stream, close }: Props & { stream: EventS
       <p>{stream ? "Changes apply to the events that have not been delivered." : "It starts with the next event."}</p>
       {endpoints?.length === 0 && <Notice tone="warn">First create an endpoint without operations.</Notice>}
       {who.fields}
-      {!stream && <TextField label="Name" error={nameError} data-first {...bind(name, setName)} />}
-      <SelectField label="Endpoint" {...bind(endpoint, setEndpoint)}>
+      {!stream && <TextField label="Name" error={nameError} data-first {...bindInput(name, setName)} />}
+      <SelectField label="Endpoint" {...bindInput(endpoint, setEndpoint)}>
         <option value="">Choose an endpoint</option>
         {endpoints?.map((one) => (
           <option key={one.name}>{one.name}</option>
         ))}
       </SelectField>
-      <Checks
+      <CheckboxGroup
         legend="Journeys. Select none to send all."
         options={journeyNames.map((journey) => [journey, journey] as const)}
         chosen={journeys}
         choose={setJourneys}
       />
-      <Checks
+      <CheckboxGroup
         legend="Events. Select none to send all journey events."
         options={TYPES}
         chosen={types}
         choose={setTypes}
       />
-      <Check
+      <Checkbox
         label="Include imported history"
         checked={includeImported}
         onChange={({ target }) => setIncludeImported(target.checked)}
@@ -121,25 +121,25 @@ export function PutStream({ workspace, stream, close }: Props & { stream: EventS
         placeholder="100"
         inputMode="numeric"
         error={sizeError}
-        {...bind(size, setSize)}
+        {...bindInput(size, setSize)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function RewindStream({ workspace, name, close }: Props & { name: string }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [time, setTime] = useState(() => localTime(Date.now() - 3_600_000));
   const [isAll, setAll] = useState(false);
   const parsed = isAll ? undefined : parseLocalTime(time);
-  const to = parsed && micros(parsed);
+  const to = parsed && toMicros(parsed);
   return (
-    <Decision
+    <ConfirmDialog
       title={`Rewind ${name}`}
       verb="Rewind stream"
       needs={[...who.needs, ...(isAll || parsed ? [] : ["a time"])]}
       close={close}
-      act={() => change(EventStreams.method.rewind, { workspace, name, to, actor: who.actor() }).finally(refreshAll)}
+      act={() => callWrite(EventStreams.method.rewind, { workspace, name, to, actor: who.actor() }).finally(refreshAll)}
       done={`Stream ${name} rewound`}
     >
       <p>The endpoint receives these events again, with the same IDs. Events are kept for up to 30 days.</p>
@@ -149,10 +149,14 @@ export function RewindStream({ workspace, name, close }: Props & { name: string 
         hint={zoneName()}
         type="datetime-local"
         disabled={isAll}
-        {...bind(time, setTime)}
+        {...bindInput(time, setTime)}
       />
-      <Check label="Send everything that is kept" checked={isAll} onChange={({ target }) => setAll(target.checked)} />
-    </Decision>
+      <Checkbox
+        label="Send everything that is kept"
+        checked={isAll}
+        onChange={({ target }) => setAll(target.checked)}
+      />
+    </ConfirmDialog>
   );
 }
 
@@ -165,14 +169,16 @@ const CHANGES = {
 export type StreamChange = keyof typeof CHANGES;
 
 export function ChangeStream({ kind, workspace, name, close }: Props & { kind: StreamChange; name: string }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [verb, done, effect] = CHANGES[kind];
   const act = () => {
     const request = { workspace, name, actor: who.actor() };
-    return kind === "delete" ? change(EventStreams.method.delete, request) : change(EventStreams.method[kind], request);
+    return kind === "delete"
+      ? callWrite(EventStreams.method.delete, request)
+      : callWrite(EventStreams.method[kind], request);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`${verb} ${name}`}
       verb={`${verb} stream`}
       danger={kind === "delete"}
@@ -183,6 +189,6 @@ export function ChangeStream({ kind, workspace, name, close }: Props & { kind: S
     >
       <p>{effect}</p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

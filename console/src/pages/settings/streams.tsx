@@ -2,9 +2,20 @@
 import { useState } from "react";
 import { useRead } from "../../api";
 import { type EventStreamInfo, EventStreams, EventStreamState } from "../../api/integrations/event-streams";
-import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag } from "../../components";
-import { list, many, number } from "../../format/numbers";
-import { moment, span } from "../../format/times";
+import {
+  CliEquivalent,
+  Button,
+  type Column,
+  EmptyState,
+  Notice,
+  Panel,
+  MutedText,
+  ReadResult,
+  Table,
+  Tag,
+} from "../../components";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
+import { formatDateTime, formatDuration } from "../../format/times";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 import { ChangeStream, PutStream, RewindStream, type StreamChange } from "./stream-dialogs";
@@ -19,7 +30,7 @@ const TAGS = {
   [EventStreamState.WAITING]: ["warn", "sending is paused"],
 } as const;
 
-function State({ state }: { state: EventStreamState }) {
+function StateTag({ state }: { state: EventStreamState }) {
   const [tone, label] = TAGS[state];
   return <Tag tone={tone}>{label}</Tag>;
 }
@@ -36,15 +47,15 @@ function Problems({ info }: { info: EventStreamInfo }) {
       )}
       {lastGap && (
         <Notice tone="warn">
-          Events from {moment(lastGap.since)} to {moment(lastGap.until)} may have expired before stream {name} could
-          deliver them.
+          Events from {formatDateTime(lastGap.since)} to {formatDateTime(lastGap.until)} may have expired before stream{" "}
+          {name} could deliver them.
         </Notice>
       )}
       {erased > 0n && (
         <p>
-          <Quiet>
-            Stream {name} left out {many(erased, "change")} of erased customers.
-          </Quiet>
+          <MutedText>
+            Stream {name} left out {pluralise(erased, "change")} of erased customers.
+          </MutedText>
         </p>
       )}
     </>
@@ -69,18 +80,20 @@ export default function Streams({ workspace }: SectionProps) {
       title: "Endpoint",
       render: ({ stream }) => (
         <span>
-          {stream?.endpoint} <Quiet>{stream?.journeys.length ? list(stream.journeys) : "all journeys"}</Quiet>
+          {stream?.endpoint}{" "}
+          <MutedText>{stream?.journeys.length ? formatList(stream.journeys) : "all journeys"}</MutedText>
         </span>
       ),
     },
-    { key: "state", title: "Status", render: ({ state }) => <State state={state} /> },
+    { key: "state", title: "Status", render: ({ state }) => <StateTag state={state} /> },
     {
       key: "lag",
       title: "Lag",
       number: true,
-      render: ({ lagMs }) => (lagMs > 0n ? span(Math.max(1, Number(lagMs) / 1000)) : <Quiet>none</Quiet>),
+      render: ({ lagMs }) =>
+        lagMs > 0n ? formatDuration(Math.max(1, Number(lagMs) / 1000)) : <MutedText>none</MutedText>,
     },
-    { key: "delivered", title: "Delivered", number: true, render: ({ delivered }) => number(delivered) },
+    { key: "delivered", title: "Delivered", number: true, render: ({ delivered }) => formatNumber(delivered) },
     {
       key: "actions",
       title: "Actions",
@@ -103,19 +116,19 @@ export default function Streams({ workspace }: SectionProps) {
         <Problems key={nameOf(info)} info={info} />
       ))}
       <Panel title="Event streams" flush beside={button("New stream…", { kind: "put" })}>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ streams }) =>
             streams.length === 0 ? (
-              <Empty title="No event streams yet">
+              <EmptyState title="No event streams yet">
                 An event stream posts every move and outcome to one of your endpoints, and catches up after an outage.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table caption="Event streams" columns={columns} rows={streams} keyOf={nameOf} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>sojourn stream list</AsCommand>
+      <CliEquivalent>sojourn stream list</CliEquivalent>
       {dialog?.kind === "put" && <PutStream workspace={workspace} stream={dialog.info?.stream} close={close} />}
       {dialog?.kind === "rewind" && <RewindStream workspace={workspace} name={nameOf(dialog.info)} close={close} />}
       {dialog && dialog.kind !== "put" && dialog.kind !== "rewind" && (

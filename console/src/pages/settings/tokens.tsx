@@ -1,20 +1,20 @@
 // The tokens of a connected application. A token's secret is shown once, when it is created.
 import { useState } from "react";
-import { change, refreshAll, useRead } from "../../api";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { Access, type ApiToken, type ServiceAccount } from "../../api/access/access";
 import {
   Button,
-  Check,
+  Checkbox,
   type Column,
-  Command,
-  Decision,
+  CopyableCommand,
+  ConfirmDialog,
   Dialog,
-  Empty,
+  EmptyState,
   Notice,
   Panel,
-  Quiet,
+  MutedText,
   SelectField,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   TextField,
@@ -38,7 +38,7 @@ const lifetimes = [
   [365 * day, "In a year"],
   [0, "Never"],
 ] as const;
-const overlaps = [
+const rotationOverlaps = [
   [0, "Immediately"],
   [hour, "In an hour"],
   [day, "In 24 hours"],
@@ -86,10 +86,16 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
       neverExpires: lifetime === 0,
       actor: myName(),
     };
-    show((await change(Access.method.createToken, request).finally(refreshAll)).secret);
+    show((await callWrite(Access.method.createToken, request).finally(refreshAll)).secret);
   };
   return (
-    <Decision title={`New token for ${account.name}`} verb="Create token" close={close} act={act} done="Token created">
+    <ConfirmDialog
+      title={`New token for ${account.name}`}
+      verb="Create token"
+      close={close}
+      act={act}
+      done="Token created"
+    >
       <TextField
         label="Label"
         hint="Where the token will be used, such as production."
@@ -110,7 +116,7 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
           <fieldset className={style.checks}>
             <legend>Only these permissions. If you select none, the token has all of them.</legend>
             {available.map((one) => (
-              <Check
+              <Checkbox
                 key={one}
                 label={one}
                 checked={permissions.includes(one)}
@@ -122,7 +128,7 @@ function NewToken({ workspace, account, show, close }: DialogProps & { account: 
           </fieldset>
         </div>
       </details>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -130,10 +136,10 @@ function RotateToken({ workspace, token, show, close }: DialogProps & { token: A
   const [overlap, setOverlap] = useState(day);
   const act = async () => {
     const request = { workspace, id: token.id, overlapSeconds: BigInt(overlap), actor: myName() };
-    show((await change(Access.method.rotateToken, request).finally(refreshAll)).secret);
+    show((await callWrite(Access.method.rotateToken, request).finally(refreshAll)).secret);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Rotate ${token.name || token.id}`}
       verb="Rotate token"
       close={close}
@@ -141,8 +147,8 @@ function RotateToken({ workspace, token, show, close }: DialogProps & { token: A
       done="Token rotated"
     >
       <p>You get a new token with the same restrictions and lifetime. The old one never outlives its own expiry.</p>
-      <SecondsField label="The old token stops working" options={overlaps} value={overlap} set={setOverlap} />
-    </Decision>
+      <SecondsField label="The old token stops working" options={rotationOverlaps} value={overlap} set={setOverlap} />
+    </ConfirmDialog>
   );
 }
 
@@ -168,7 +174,7 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
   const props = { workspace, show, close: () => setDialog(undefined) };
   const revoke = async ({ id }: ApiToken) => {
     const request = { workspace, id, actor: myName() };
-    warn((await change(Access.method.revokeToken, request).finally(refreshAll)).unconfirmedNodes);
+    warn((await callWrite(Access.method.revokeToken, request).finally(refreshAll)).unconfirmedNodes);
   };
   const columns: Column<ApiToken>[] = [
     {
@@ -185,14 +191,16 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
       key: "scope",
       title: "Restricted to",
       render: ({ scope }) =>
-        [scope?.permissions ?? [], scope?.workspaces ?? [], scope?.sources ?? []].flat().join(", ") || <Quiet>–</Quiet>,
+        [scope?.permissions ?? [], scope?.workspaces ?? [], scope?.sources ?? []].flat().join(", ") || (
+          <MutedText>–</MutedText>
+        ),
     },
     {
       key: "created",
       title: "Created",
       render: ({ createdAt, createdBy }) => (
         <span className={style.cell}>
-          <Time at={createdAt} /> <Quiet>{createdBy}</Quiet>
+          <Time at={createdAt} /> <MutedText>{createdBy}</MutedText>
         </span>
       ),
     },
@@ -200,7 +208,7 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
     {
       key: "used",
       title: "Last used",
-      render: ({ lastUsedAt }) => (lastUsedAt === undefined ? <Quiet>Never</Quiet> : <Time at={lastUsedAt} />),
+      render: ({ lastUsedAt }) => (lastUsedAt === undefined ? <MutedText>Never</MutedText> : <Time at={lastUsedAt} />),
     },
     {
       key: "actions",
@@ -231,20 +239,20 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
           </Button>
         }
       >
-        <Shown read={read} lines={2}>
+        <ReadResult read={read} lines={2}>
           {({ tokens }) =>
             tokens.length === 0 ? (
-              <Empty title="No tokens yet">The application sends its token with every request.</Empty>
+              <EmptyState title="No tokens yet">The application sends its token with every request.</EmptyState>
             ) : (
               <Table caption={`Tokens of ${account.name}`} columns={columns} rows={tokens} keyOf={({ id }) => id} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
       {dialog?.kind === "new" && <NewToken {...props} account={account} />}
       {dialog?.kind === "rotate" && <RotateToken {...props} token={dialog.token} />}
       {dialog?.kind === "revoke" && (
-        <Decision
+        <ConfirmDialog
           title={`Revoke ${dialog.token.name || dialog.token.id}?`}
           verb="Revoke token"
           danger
@@ -253,16 +261,16 @@ export function Tokens({ workspace, account, warn }: TokensProps) {
           done="Token revoked"
         >
           <p>Requests with this token are refused immediately, and its open streams end. You can’t undo this.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
       {secret !== undefined && !dialog && (
         <Dialog title="Copy your token" close={() => show(undefined)} wide>
           <div className={style.body}>
             <Notice tone="warn">This is the only time that the token is shown. Store it somewhere safe.</Notice>
-            <Command what="the token">{secret}</Command>
-            <Quiet>
+            <CopyableCommand what="the token">{secret}</CopyableCommand>
+            <MutedText>
               Set it as SOJOURN_TOKEN for the SDK and command line, or send it in the header “Authorization: Bearer”.
-            </Quiet>
+            </MutedText>
             <Button look="primary" onClick={() => show(undefined)}>
               Done
             </Button>

@@ -1,5 +1,5 @@
 // The topics of the contact policy, with their translations.
-import { Button, IconButton, Panel, Quiet, SelectField, TextField } from "../../components";
+import { Button, IconButton, Panel, MutedText, SelectField, TextField } from "../../components";
 import type { Topic, TopicText } from "./policy";
 import style from "./settings.module.css";
 
@@ -68,17 +68,17 @@ function Translations({ all, set }: { all: Translation[]; set: (all: Translation
 }
 
 /** `isNew` marks a topic that has not been saved. Opt-outs refer to the ID, so it cannot change afterwards. */
-type Edited = Topic & { isNew?: boolean };
-const blank: Edited = { topic: "", title: "", description: "", optIn: false, translations: [], isNew: true };
+type EditedTopic = Topic & { isNew?: boolean };
+const blankTopic: EditedTopic = { topic: "", title: "", description: "", optIn: false, translations: [], isNew: true };
 
-export function Topics({ topics, set }: { topics: Edited[]; set: (topics: Edited[]) => void }) {
+export function Topics({ topics, set }: { topics: EditedTopic[]; set: (topics: EditedTopic[]) => void }) {
   return (
     <Panel title="Topics">
       <div className={style.section}>
-        <Quiet>
+        <MutedText>
           Let readers unsubscribe from one kind of message, such as promotions, and keep the rest. Topics appear on the
           preference page. Choose the topic of a journey or message in the builder.
-        </Quiet>
+        </MutedText>
         {topics.map((topic, at) => {
           const edit = (part: Partial<Topic>) => set(topics.with(at, { ...topic, ...part }));
           const followsTitle = topic.isNew && topic.topic === idOf(topic.title);
@@ -116,7 +116,7 @@ export function Topics({ topics, set }: { topics: Edited[]; set: (topics: Edited
             </fieldset>
           );
         })}
-        <Button needs="workspace.write" small onClick={() => set([...topics, blank])}>
+        <Button needs="workspace.write" small onClick={() => set([...topics, blankTopic])}>
           Add topic
         </Button>
       </div>

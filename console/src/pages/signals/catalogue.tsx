@@ -2,24 +2,24 @@
 import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   buttonClass,
   type Column,
-  Empty,
+  EmptyState,
   Notice,
   Page,
   Panel,
-  Quiet,
+  MutedText,
   SearchField,
-  Shown,
+  ReadResult,
   Table,
   Tag,
   Time,
 } from "../../components";
-import { list, number } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { formatList, formatNumber } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { titleOf } from "../../format/states";
-import { jsonText, meant, useRead } from "../../api";
+import { jsonText, suggestSignalType, useRead } from "../../api";
 import {
   fieldExpression,
   type ListSignalTypesResponse,
@@ -68,7 +68,7 @@ const Fields = ({ title, rows }: { title: string; rows: readonly FieldRow[] }) =
 
 function UsedBy({ workspace, journeys }: { workspace: string; journeys: readonly string[] }) {
   const titles = useTitles(workspace);
-  if (journeys.length === 0) return <Quiet>No journey</Quiet>;
+  if (journeys.length === 0) return <MutedText>No journey</MutedText>;
   return (
     <span className={style.places}>
       {journeys.map((name) => (
@@ -80,7 +80,7 @@ function UsedBy({ workspace, journeys }: { workspace: string; journeys: readonly
   );
 }
 
-const Gaps = ({ catalogue: { incomplete, missingNodes } }: { catalogue: ListSignalTypesResponse }) => (
+const IncompleteNotice = ({ catalogue: { incomplete, missingNodes } }: { catalogue: ListSignalTypesResponse }) => (
   <>
     {incomplete && (
       <Notice tone="warn">
@@ -90,7 +90,7 @@ const Gaps = ({ catalogue: { incomplete, missingNodes } }: { catalogue: ListSign
     )}
     {missingNodes.length > 0 && (
       <Notice tone="warn">
-        The latest signals may be missing: {list(missingNodes.map((node) => `node ${node}`))} did not respond.
+        The latest signals may be missing: {formatList(missingNodes.map((node) => `node ${node}`))} did not respond.
       </Notice>
     )}
   </>
@@ -123,15 +123,15 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
       key: "fields",
       title: "Data fields",
       number: true,
-      render: ({ data, lastSeen }) => lastSeen !== undefined && number(data.length),
+      render: ({ data, lastSeen }) => lastSeen !== undefined && formatNumber(data.length),
     },
     {
       key: "last",
       title: "Last received",
       render: ({ type, lastSeen }) => {
         if (lastSeen !== undefined) return <Time at={lastSeen} />;
-        const similar = meant(type, unused);
-        if (similar === undefined) return <Quiet>Not received yet</Quiet>;
+        const similar = suggestSignalType(type, unused);
+        if (similar === undefined) return <MutedText>Not received yet</MutedText>;
         return (
           <Tag tone="warn" icon="warning">
             Not received, but {similar} was
@@ -144,7 +144,7 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
   if (catalogue.types.length === 0) {
     return (
       <Panel>
-        <Empty
+        <EmptyState
           title="No signals received yet"
           action={
             <Link to={{ page: "feed" }} className={buttonClass()}>
@@ -153,19 +153,19 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
           }
         >
           Each type appears here with its fields as soon as your applications send it.
-        </Empty>
+        </EmptyState>
       </Panel>
     );
   }
   return (
     <>
-      <Gaps catalogue={catalogue} />
+      <IncompleteNotice catalogue={catalogue} />
       <div className={style.filters}>
         <SearchField label="Search types and fields" value={search} set={setSearch} />
       </div>
       <Panel title="Signal types" flush>
         {types.length === 0 ? (
-          <Empty title="No matching types" />
+          <EmptyState title="No matching types" />
         ) : (
           <Table caption="Signal types" columns={columns} rows={types} keyOf={({ type }) => type} />
         )}
@@ -175,7 +175,7 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
   );
 }
 
-function OneType({ workspace, type }: { workspace: string; type: string }) {
+function SignalTypeDetails({ workspace, type }: { workspace: string; type: string }) {
   const read = useRead(SignalCatalogue.method.listTypes, { workspace, type });
   const title = useSignalTitles(workspace).of(type);
   return (
@@ -194,7 +194,7 @@ function OneType({ workspace, type }: { workspace: string; type: string }) {
         </>
       }
     >
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {({ types: [seen] }) => {
           const example = seen?.example ? jsonText(new TextEncoder().encode(seen.example)) : undefined;
           return (
@@ -220,13 +220,13 @@ function OneType({ workspace, type }: { workspace: string; type: string }) {
                     <pre className={style.json}>{example}</pre>
                   </Panel>
                 )}
-                <AsCommand>{`sojourn signal types ${quoted(type)}`}</AsCommand>
+                <CliEquivalent>{`sojourn signal types ${shellQuote(type)}`}</CliEquivalent>
               </div>
               <Send workspace={workspace} type={type} types={[type]} data={example} />
             </div>
           );
         }}
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }
@@ -244,10 +244,10 @@ function AllTypes({ workspace }: { workspace: string }) {
       }
     >
       <SignalTabs current="catalogue" />
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {(catalogue) => <Types workspace={workspace} catalogue={catalogue} />}
-      </Shown>
-      <AsCommand>sojourn signal types</AsCommand>
+      </ReadResult>
+      <CliEquivalent>sojourn signal types</CliEquivalent>
     </Page>
   );
 }
@@ -257,6 +257,6 @@ export default function CataloguePage({ place }: { place: Extract<WorkspaceRoute
   return type === undefined ? (
     <AllTypes workspace={workspace} />
   ) : (
-    <OneType key={type} workspace={workspace} type={type} />
+    <SignalTypeDetails key={type} workspace={workspace} type={type} />
   );
 }

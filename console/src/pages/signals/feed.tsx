@@ -1,35 +1,35 @@
 // Signals as they arrive, each with what it did.
 import { useEffect, useRef, useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
   Dialog,
-  Empty,
+  EmptyState,
   Notice,
   Page,
   Panel,
-  Quiet,
+  MutedText,
   SearchField,
   Table,
   ErrorBox,
-  Waiting,
+  LoadingSkeleton,
 } from "../../components";
-import { list } from "../../format/numbers";
-import { quoted } from "../../format/shell";
-import { clockSeconds, dayKey, exact, now, when } from "../../format/times";
+import { formatList } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
+import { clockSeconds, dayKey, formatExactTime, now, formatRelativeTime } from "../../format/times";
 import type { ApiError } from "../../format/api-error";
-import { call, jsonText, toApiError, useSettled } from "../../api";
+import { call, jsonText, toApiError, useDebounced } from "../../api";
 import { type RecentSignal, SignalCatalogue, useCatalogue } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
-import { fateWords, ReceiptView, Send } from "./send";
+import { describeSignalResult, ReceiptView, Send } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
-const shown = 100;
-const pollEvery = 1_000;
+const MAX_ROWS = 100;
+const POLL_INTERVAL_MS = 1_000;
 
 interface Row extends RecentSignal {
   key: string;
@@ -61,13 +61,13 @@ function useFeed(workspace: string, type: string, customer: string, paused: bool
       const cursor = position.current.filter === filter ? position.current.cursor : "";
       try {
         if (cursor === "" || !(paused || document.hidden)) {
-          const request = { workspace, type, customer, cursor, limit: shown };
+          const request = { workspace, type, customer, cursor, limit: MAX_ROWS };
           const page = await call(SignalCatalogue.method.listRecent, request, abort.signal);
           if (abort.signal.aborted) return;
           position.current = { filter, cursor: page.cursor };
           const fresh = page.signals.map((one, index) => ({ ...one, key: `${page.cursor} ${index}` })).toReversed();
           update(({ rows = [], skipped }) => ({
-            rows: [...fresh, ...(cursor === "" ? [] : rows)].slice(0, shown),
+            rows: [...fresh, ...(cursor === "" ? [] : rows)].slice(0, MAX_ROWS),
             skipped: page.skipped || skipped,
             missingNodes: page.missingNodes,
             error: undefined,
@@ -77,7 +77,7 @@ function useFeed(workspace: string, type: string, customer: string, paused: bool
         if (abort.signal.aborted) return;
         update(() => ({ error: toApiError(thrown) }));
       }
-      timer = setTimeout(() => void poll(), pollEvery);
+      timer = setTimeout(() => void poll(), POLL_INTERVAL_MS);
     };
     void poll();
     return () => {
@@ -97,7 +97,7 @@ function Details({ workspace, row, close }: { workspace: string; row: Row; close
       <div className={style.details}>
         <dl className={style.facts}>
           <dt>Received</dt>
-          <dd>{exact(row.at)}</dd>
+          <dd>{formatExactTime(row.at)}</dd>
           <dt>Type</dt>
           <dd>
             <code>{signal.type}</code>
@@ -140,7 +140,7 @@ function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row
       key: "at",
       title: "Received",
       render: ({ at }) => (
-        <span className={style.time}>{dayKey(at) === dayKey(now()) ? clockSeconds(at) : when(at)}</span>
+        <span className={style.time}>{dayKey(at) === dayKey(now()) ? clockSeconds(at) : formatRelativeTime(at)}</span>
       ),
     },
     {
@@ -167,11 +167,12 @@ function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row
       key: "result",
       title: "Result",
       render: ({ receipt }) => {
-        if (receipt?.duplicate) return <Quiet>Duplicate, ignored</Quiet>;
-        if (!receipt || receipt.parts.length === 0) return <Quiet>Matched no journey</Quiet>;
+        if (receipt?.duplicate) return <MutedText>Duplicate, ignored</MutedText>;
+        if (!receipt || receipt.parts.length === 0) return <MutedText>Matched no journey</MutedText>;
         return receipt.parts
           .map(
-            ({ journey, fate }) => `${titles.journey(journey)}: ${fateWords(fate, (id) => titles.stage(journey, id))}`,
+            ({ journey, fate }) =>
+              `${titles.journey(journey)}: ${describeSignalResult(fate, (id) => titles.stage(journey, id))}`,
           )
           .join(" · ");
       },
@@ -199,12 +200,12 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
   const { workspace } = place;
   const [paused, setPaused] = useState(false);
   const [open, setOpen] = useState<Row>();
-  const typed = useSettled(place.type?.trim() ?? "");
+  const typed = useDebounced(place.type?.trim() ?? "");
   const type = useSignalTitles(workspace).typeOf(typed) ?? typed;
-  const customer = useSettled(place.customer?.trim() ?? "");
+  const customer = useDebounced(place.customer?.trim() ?? "");
   const { rows, skipped, missingNodes = [], error } = useFeed(workspace, type, customer, paused);
   const types = useCatalogue(workspace).data?.types.map((one) => one.type) ?? [];
-  const flags = `${type && ` --type ${quoted(type)}`}${customer && ` --customer ${quoted(customer)}`}`;
+  const flags = `${type && ` --type ${shellQuote(type)}`}${customer && ` --customer ${shellQuote(customer)}`}`;
   return (
     <Page
       title="Live feed"
@@ -218,34 +219,34 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
             <SearchField
               label="Filter by type"
               value={place.type ?? ""}
-              set={(next) => go({ ...place, type: next || undefined }, true)}
+              set={(next) => navigate({ ...place, type: next || undefined }, true)}
             />
             <SearchField
               label="Filter by customer"
               value={place.customer ?? ""}
-              set={(next) => go({ ...place, customer: next || undefined }, true)}
+              set={(next) => navigate({ ...place, customer: next || undefined }, true)}
             />
           </div>
           {error && <ErrorBox error={error} />}
           {missingNodes.length > 0 && (
-            <Notice tone="warn">No response from {list(missingNodes.map((node) => `node ${node}`))}.</Notice>
+            <Notice tone="warn">No response from {formatList(missingNodes.map((node) => `node ${node}`))}.</Notice>
           )}
           <Panel
             title="Latest signals"
-            beside={<Quiet>{paused ? "Paused" : skipped ? "Live; some signals were skipped" : "Live"}</Quiet>}
+            beside={<MutedText>{paused ? "Paused" : skipped ? "Live; some signals were skipped" : "Live"}</MutedText>}
             flush
           >
             {rows === undefined ? (
-              !error && <Waiting lines={6} />
+              !error && <LoadingSkeleton lines={6} />
             ) : rows.length === 0 ? (
-              <Empty title={flags === "" ? "Waiting for signals" : "Waiting for matching signals"}>
+              <EmptyState title={flags === "" ? "Waiting for signals" : "Waiting for matching signals"}>
                 They appear here within a second of arriving.
-              </Empty>
+              </EmptyState>
             ) : (
               <Rows workspace={workspace} rows={rows} open={setOpen} />
             )}
           </Panel>
-          <AsCommand>{`sojourn signal tail${flags}`}</AsCommand>
+          <CliEquivalent>{`sojourn signal tail${flags}`}</CliEquivalent>
         </div>
         <Send workspace={workspace} type="" types={types} />
       </div>

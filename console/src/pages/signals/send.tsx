@@ -4,13 +4,13 @@ import { Link } from "../../routing";
 import { Button, ErrorBox, Icon, Panel, TextArea, TextField, useWrite } from "../../components";
 import { newId } from "../../format/ids";
 
-import { Failed, fieldErrors } from "../../format/api-error";
-import { change, type Fate, identifierOf, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
+import { OperationError, fieldErrors } from "../../format/api-error";
+import { callWrite, type Fate, parseIdentifier, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { useCan } from "../../api/access/can";
 import style from "./signals.module.css";
 
-export function fateWords(fate: Fate | undefined, titleOf: (stage: string) => string): string {
+export function describeSignalResult(fate: Fate | undefined, titleOf: (stage: string) => string): string {
   const what = fate?.fate;
   switch (what?.case) {
     case "moved":
@@ -57,7 +57,7 @@ export function ReceiptView({ workspace, receipt }: { workspace: string; receipt
             ) : (
               <Link to={{ page: "execution", id: execution }}>{titles.journey(journey)}</Link>
             )}
-            : {fateWords(fate, (stage) => titles.stage(journey, stage))}
+            : {describeSignalResult(fate, (stage) => titles.stage(journey, stage))}
           </li>
         ))}
       </ul>
@@ -98,18 +98,18 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
       id: (id.current ??= newId()),
       source: "console",
       type: type.trim(),
-      identifiers: [identifierOf(customer)],
+      identifiers: [parseIdentifier(customer)],
       data: new TextEncoder().encode(data || "{}"),
       attributes: new TextEncoder().encode(attributes),
     };
     try {
-      const answer = await change(Signals.method.send, { workspace, signal });
+      const answer = await callWrite(Signals.method.send, { workspace, signal });
       id.current = undefined;
       void refreshAll();
       return answer.receipt;
     } catch (thrown) {
       // A signal that may have arrived is retried with the same ID.
-      if (thrown instanceof Failed && !thrown.apiError.unknown) id.current = undefined;
+      if (thrown instanceof OperationError && !thrown.apiError.unknown) id.current = undefined;
       throw thrown;
     }
   });

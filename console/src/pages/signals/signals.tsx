@@ -1,33 +1,33 @@
 // Unmatched signals, grouped by type because one mistake usually repeats many times.
 import { useMemo } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
   type Column,
-  Empty,
+  EmptyState,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
   Time,
 } from "../../components";
-import { number } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 
 import {
-  byType,
+  countByType,
   call,
-  collect,
+  collectPages,
   isAttributeEdit,
   Journeys,
-  meant,
+  suggestSignalType,
   Signals,
   type TypeRow,
   type UnmatchedSignal,
-  useAnswer,
+  useApiQuery,
   useRead,
 } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
@@ -38,20 +38,20 @@ import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
 /** The most unmatched signals to load. The server returns the newest of each shard. */
-const most = 2_000;
+const MAX_UNMATCHED_SIGNALS = 2_000;
 
-type SignalsPlace = Extract<WorkspaceRoute, { page: "signals" }>;
+type SignalsRoute = Extract<WorkspaceRoute, { page: "signals" }>;
 
-export default function SignalsPage({ place }: { place: SignalsPlace }) {
+export default function SignalsPage({ place }: { place: SignalsRoute }) {
   const { workspace, journey, stage, type } = place;
   const filtered = journey !== undefined || stage !== undefined || type !== undefined;
   // The overview leaves out signals that one of the customer's other journeys used, as the command does.
   const filter = { workspace, journey, stage, type, nothingAtAll: !filtered };
-  const read = useAnswer(
+  const read = useApiQuery(
     ["unmatched", JSON.stringify(filter)],
     async (signal) => {
       const first = await call(Signals.method.listUnmatched, { ...filter, pageSize: 1_000 }, signal);
-      const { items: signals, next } = await collect(most, async (pageToken) => {
+      const { items: signals, next } = await collectPages(MAX_UNMATCHED_SIGNALS, async (pageToken) => {
         const page =
           pageToken === ""
             ? first
@@ -98,13 +98,13 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       ),
     },
     { key: "source", title: "Source", render: ({ source }) => source },
-    { key: "count", title: "Count", number: true, render: ({ count }) => number(count) },
+    { key: "count", title: "Count", number: true, render: ({ count }) => formatNumber(count) },
     { key: "last", title: "Last received", render: ({ last }) => <Time at={last} /> },
     {
       key: "where",
       title: "Outcome",
       render: (row) => {
-        const other = meant(row.type, named);
+        const other = suggestSignalType(row.type, named);
         if (row.nobody) {
           return (
             <span>
@@ -127,10 +127,10 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
                 <Link to={{ page: "journey", name: one.journey, at: one.stage }}>
                   {titles.stage(one.journey, one.stage)}
                 </Link>{" "}
-                {one.count !== row.count && <Quiet>({number(one.count)})</Quiet>}
+                {one.count !== row.count && <MutedText>({formatNumber(one.count)})</MutedText>}
               </span>
             ))}
-            {row.places.length > 3 && <Quiet>and {row.places.length - 3} more stages</Quiet>}
+            {row.places.length > 3 && <MutedText>and {row.places.length - 3} more stages</MutedText>}
           </span>
         );
       },
@@ -166,7 +166,7 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       }
       actions={
         <>
-          {filtered && <Button onClick={() => go({ page: "signals" })}>Show all</Button>}
+          {filtered && <Button onClick={() => navigate({ page: "signals" })}>Show all</Button>}
           <Link to={{ page: "hooks" }} className={buttonClass()}>
             Incoming webhooks{" "}
           </Link>
@@ -176,20 +176,24 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       <SignalTabs current="signals" />
       <div className={style.two}>
         <div className={style.main}>
-          <Shown read={read} lines={8}>
+          <ReadResult read={read} lines={8}>
             {({ signals, nobody, more }) => {
-              const rows = byType(signals, nobody);
+              const rows = countByType(signals, nobody);
               return rows.length === 0 ? (
                 <Panel>
-                  <Empty title={filtered ? "No unmatched signals for this filter" : "No unmatched signals"}>
+                  <EmptyState title={filtered ? "No unmatched signals for this filter" : "No unmatched signals"}>
                     {filtered
                       ? "Unmatched signals are kept for 30 days."
                       : "Signals that changed nothing are listed here for 30 days, to help you spot a misspelled type or a missing transition."}
-                  </Empty>
+                  </EmptyState>
                 </Panel>
               ) : (
                 <>
-                  <Panel title="By type" beside={more && <Quiet>latest {number(signals.length)}</Quiet>} flush>
+                  <Panel
+                    title="By type"
+                    beside={more && <MutedText>latest {formatNumber(signals.length)}</MutedText>}
+                    flush
+                  >
                     <Table
                       caption="Unmatched signal types"
                       columns={types}
@@ -210,8 +214,8 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
                 </>
               );
             }}
-          </Shown>
-          <AsCommand>{`sojourn signal unmatched${type ? ` --type ${type}` : ""}${journey ? ` --journey ${journey}` : ""}${stage ? ` --stage ${stage}` : ""}`}</AsCommand>
+          </ReadResult>
+          <CliEquivalent>{`sojourn signal unmatched${type ? ` --type ${type}` : ""}${journey ? ` --journey ${journey}` : ""}${stage ? ` --stage ${stage}` : ""}`}</CliEquivalent>
         </div>
         <Send key={type} workspace={workspace} type={type ?? ""} types={named} />
       </div>

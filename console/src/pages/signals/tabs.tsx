@@ -1,5 +1,5 @@
-import { go } from "../../routing";
-import { Choice } from "../../components";
+import { navigate } from "../../routing";
+import { ChoiceGroup } from "../../components";
 
 const tabs = [
   ["catalogue", "Catalogue"],
@@ -9,6 +9,6 @@ const tabs = [
 
 export const SignalTabs = ({ current }: { current: (typeof tabs)[number][0] }) => (
   <div>
-    <Choice label="View" value={current} options={tabs} choose={(page) => go({ page })} />
+    <ChoiceGroup label="View" value={current} options={tabs} choose={(page) => navigate({ page })} />
   </div>
 );

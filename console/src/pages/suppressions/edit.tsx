@@ -1,12 +1,12 @@
 // Adds addresses to the suppression list, and removes entries.
 import { useState } from "react";
-import { Decision, SelectField, TextArea, TextField, useWho } from "../../components";
-import { list, many, number } from "../../format/numbers";
-import { Failed, refusal } from "../../format/api-error";
-import { change, refreshAll, useRead } from "../../api";
+import { ConfirmDialog, SelectField, TextArea, TextField, useActorFields } from "../../components";
+import { formatList, pluralise, formatNumber } from "../../format/numbers";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { callWrite, refreshAll, useRead } from "../../api";
 import {
   describeEntry,
-  reasons,
+  suppressionReasons,
   type Suppression,
   SuppressionReason,
   Suppressions,
@@ -37,7 +37,7 @@ export function ReasonField({
       }
       onChange={({ target }) => set(Number(target.value))}
     >
-      {reasons.map(({ reason, label: name }) => (
+      {suppressionReasons.map(({ reason, label: name }) => (
         <option key={reason} value={reason}>
           {name}
         </option>
@@ -47,10 +47,10 @@ export function ReasonField({
 }
 
 /** The limit of one request. */
-const mostAdded = 1_000;
+const MAX_ADDRESSES_PER_REQUEST = 1_000;
 
 export function AddAddresses({ workspace, close }: DialogProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [text, setText] = useState("");
   const [reason, setReason] = useState(SuppressionReason.MANUAL);
   const [note, setNote] = useState("");
@@ -61,7 +61,7 @@ export function AddAddresses({ workspace, close }: DialogProps) {
     .split(/[\n,;]/)
     .map((address) => address.trim())
     .filter((address) => address !== "");
-  const tooMany = addresses.length > mostAdded;
+  const tooMany = addresses.length > MAX_ADDRESSES_PER_REQUEST;
   const add = async () => {
     const suppressions = addresses.map((address) => ({
       address,
@@ -69,7 +69,7 @@ export function AddAddresses({ workspace, close }: DialogProps) {
       topic: hasTopic ? chosen : "",
       note: note.trim(),
     }));
-    const { added, existing, rejected } = await change(Suppressions.method.add, {
+    const { added, existing, rejected } = await callWrite(Suppressions.method.add, {
       workspace,
       suppressions,
       actor: who.actor(),
@@ -79,11 +79,11 @@ export function AddAddresses({ workspace, close }: DialogProps) {
     setText(rejected.map(({ position }) => addresses[Number(position)]).join("\n"));
     const accepted =
       added + existing > 0
-        ? `${many(added + existing, "other address is", "other addresses are")} now on the list. `
+        ? `${pluralise(added + existing, "other address is", "other addresses are")} now on the list. `
         : "";
-    throw new Failed({
-      ...refusal(
-        `${many(rejected.length, "address was", "addresses were")} not added`,
+    throw new OperationError({
+      ...localRefusal(
+        `${pluralise(rejected.length, "address was", "addresses were")} not added`,
         `${accepted}Correct the ones above and try again.`,
       ),
       detail: rejected
@@ -93,7 +93,7 @@ export function AddAddresses({ workspace, close }: DialogProps) {
     });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Add to the suppression list"
       verb="Add to list"
       ready={!tooMany}
@@ -108,7 +108,9 @@ export function AddAddresses({ workspace, close }: DialogProps) {
         rows={4}
         data-first
         hint="One per line: email addresses, or phone numbers that start with +"
-        error={tooMany ? `Add up to ${number(mostAdded)} at a time, or import a file.` : undefined}
+        error={
+          tooMany ? `Add up to ${formatNumber(MAX_ADDRESSES_PER_REQUEST)} at a time, or import a file.` : undefined
+        }
         value={text}
         onChange={({ target }) => setText(target.value)}
       />
@@ -129,7 +131,7 @@ export function AddAddresses({ workspace, close }: DialogProps) {
         value={note}
         onChange={({ target }) => setNote(target.value)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -143,13 +145,13 @@ const cautions: Partial<Record<SuppressionReason, string>> = {
 };
 
 export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: Suppression }) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const { address, reason, at, topic } = entry;
   const all = useRead(Suppressions.method.list, { workspace, address }, { every: false }).data?.suppressions;
   const others = (all ?? []).filter((one) => one.reason !== reason || one.topic !== topic).map(describeEntry);
   const remove = async () => {
     // `notAfter` keeps an opt-out that arrived after this entry was shown.
-    await change(Suppressions.method.remove, {
+    await callWrite(Suppressions.method.remove, {
       workspace,
       address,
       reason,
@@ -159,7 +161,7 @@ export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: 
     }).finally(refreshAll);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Remove ${address}?`}
       verb="Remove from list"
       danger
@@ -172,7 +174,7 @@ export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: 
         <p>
           <b>
             {others.length > 0
-              ? `This address stays on the list as: ${list(others)}.`
+              ? `This address stays on the list as: ${formatList(others)}.`
               : "Journeys will be able to contact this address again."}
           </b>{" "}
           Messages that were skipped are not resent.
@@ -180,6 +182,6 @@ export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: 
       )}
       {cautions[reason] && <p>{cautions[reason]}</p>}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

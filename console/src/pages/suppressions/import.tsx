@@ -1,17 +1,17 @@
 // Uploads a file of addresses. The server detects its encoding, separator and columns.
 import { useRef, useState } from "react";
-import { Button, Decision, Dialog, Notice, TextField, useWho } from "../../components";
+import { Button, ConfirmDialog, Dialog, Notice, TextField, useActorFields } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { bytes, many, number } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { Failed, refusal } from "../../format/api-error";
-import { change, refreshAll } from "../../api";
+import { formatBytes, pluralise, formatNumber } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { callWrite, refreshAll } from "../../api";
 import { type ImportSuppressionsResponse, SuppressionReason, Suppressions } from "../../api/messaging/suppressions";
 import { type DialogProps, ReasonField } from "./edit";
 import style from "./suppressions.module.css";
 
-const mostBytes = 8 * 1024 * 1024;
-const timeout = 300_000;
+const MAX_FILE_BYTES = 8 * 1024 * 1024;
+const TIMEOUT_MS = 300_000;
 
 function Result({ result, close }: { result: ImportSuppressionsResponse; close: () => void }) {
   const { added, existing, rejected, rejectedCount, notes } = result;
@@ -19,21 +19,22 @@ function Result({ result, close }: { result: ImportSuppressionsResponse; close: 
     <Dialog title="Import finished" close={close}>
       <div className={style.result}>
         <Notice tone={added + existing > 0 ? "good" : "warn"}>
-          {many(added, "address", "addresses")} added{existing > 0 && `, ${number(existing)} already on the list`}.
+          {pluralise(added, "address", "addresses")} added
+          {existing > 0 && `, ${formatNumber(existing)} already on the list`}.
         </Notice>
         {notes.map((note) => (
-          <p key={note}>{sentence(note)}</p>
+          <p key={note}>{toSentence(note)}</p>
         ))}
         {rejectedCount > 0 && (
           <Notice tone="warn">
-            <b>{many(rejectedCount, "row was", "rows were")} not imported.</b>
+            <b>{pluralise(rejectedCount, "row was", "rows were")} not imported.</b>
             <ul>
               {rejected.map(({ position, error }) => (
                 <li key={`${position} ${error}`}>
-                  Line {number(position)}: {error}
+                  Line {formatNumber(position)}: {error}
                 </li>
               ))}
-              {rejectedCount > rejected.length && <li>and {number(rejectedCount - rejected.length)} more</li>}
+              {rejectedCount > rejected.length && <li>and {formatNumber(rejectedCount - rejected.length)} more</li>}
             </ul>
           </Notice>
         )}
@@ -48,7 +49,7 @@ function Result({ result, close }: { result: ImportSuppressionsResponse; close: 
 }
 
 export function ImportFile({ workspace, close }: DialogProps) {
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [file, setFile] = useState<File>();
   const [column, setColumn] = useState("");
   const [reason, setReason] = useState(SuppressionReason.UNSUBSCRIBED);
@@ -57,22 +58,26 @@ export function ImportFile({ workspace, close }: DialogProps) {
   const [consent, setConsent] = useState<string[]>([]);
   const [consentColumns, setConsentColumns] = useState<ImportSuppressionsResponse["consentColumns"]>([]);
   if (result) return <Result result={result} close={close} />;
-  const tooLarge = file !== undefined && file.size > mostBytes;
+  const tooLarge = file !== undefined && file.size > MAX_FILE_BYTES;
   const upload = async () => {
     const content = await file?.arrayBuffer().catch(() => undefined);
     if (!content)
-      throw new Failed(refusal("The file could not be read", "It may have changed on disk. Select it again."));
+      throw new OperationError(
+        localRefusal("The file could not be read", "It may have changed on disk. Select it again."),
+      );
     const request = { workspace, file: new Uint8Array(content), column: column.trim(), reason, actor: who.actor() };
     const asking = { ...request, consent, returnQuestions: true };
-    const imported = await change(Suppressions.method.import, asking, timeout).finally(refreshAll);
+    const imported = await callWrite(Suppressions.method.import, asking, TIMEOUT_MS).finally(refreshAll);
     if (hasQuestions(imported.consentColumns)) {
       setConsentColumns(imported.consentColumns);
-      throw new Failed(refusal("Nothing was imported yet", "Answer the questions above, then choose Import again."));
+      throw new OperationError(
+        localRefusal("Nothing was imported yet", "Answer the questions above, then choose Import again."),
+      );
     }
     response.current = imported;
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Import a suppression list"
       verb="Import"
       ready={!tooLarge}
@@ -87,7 +92,7 @@ export function ImportFile({ workspace, close }: DialogProps) {
         type="file"
         accept=".csv,.tsv,.txt,.xlsx,.parquet,.json,.jsonl,.gz,.zip,text/*"
         hint="A CSV or Excel file, or one address per line. Subscribed contacts are skipped. Importing the same file twice is harmless."
-        error={tooLarge ? `This file is ${bytes(file.size)}. Split it into files of up to 8 MiB.` : undefined}
+        error={tooLarge ? `This file is ${formatBytes(file.size)}. Split it into files of up to 8 MiB.` : undefined}
         onChange={({ target }) => {
           setFile(target.files?.[0]);
           setConsent([]);
@@ -102,6 +107,6 @@ export function ImportFile({ workspace, close }: DialogProps) {
       />
       <ReasonField label="Reason for rows that give none" value={reason} set={setReason} />
       {consentColumns.length > 0 && <ConsentColumns columns={consentColumns} answers={consent} set={setConsent} />}
-    </Decision>
+    </ConfirmDialog>
   );
 }

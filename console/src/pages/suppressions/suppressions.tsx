@@ -1,31 +1,31 @@
 // Addresses that the workspace must not contact.
 import { useState } from "react";
-import { go, type WorkspaceRoute } from "../../routing";
+import { navigate, type WorkspaceRoute } from "../../routing";
 import {
   Button,
   type Column,
-  Empty,
+  EmptyState,
   ErrorBox,
   Page,
   Pager,
   Panel,
   Picker,
   SearchField,
-  Shown,
+  ReadResult,
   Table,
   Time,
   usePager,
   useWrite,
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
-import { asTextFormula, csvOf, save } from "../../components/csv";
-import { many } from "../../format/numbers";
+import { asTextFormula, csvOf, saveCsv } from "../../components/csv";
+import { pluralise } from "../../format/numbers";
 import { toDate } from "../../format/times";
-import { call, collect, toApiError, useAnswer, useSettled } from "../../api";
+import { call, collectPages, toApiError, useApiQuery, useDebounced } from "../../api";
 import {
   describeEntry,
   describeReason,
-  reasons,
+  suppressionReasons,
   type Suppression,
   type SuppressionReason,
   Suppressions,
@@ -42,9 +42,9 @@ interface Query {
 
 const pageSize = 100;
 
-async function list(query: Query, most: number, from: string, signal?: AbortSignal) {
+async function listSuppressions(query: Query, most: number, from: string, signal?: AbortSignal) {
   let total = 0n;
-  const { items, next } = await collect(
+  const { items, next } = await collectPages(
     most,
     async (pageToken, wanted) => {
       const page = await call(
@@ -63,7 +63,7 @@ async function list(query: Query, most: number, from: string, signal?: AbortSign
 /** Saves every entry that matches the filters, in a format that Import reads. */
 async function exportCsv(query: Query) {
   await startDownload(query.workspace, "SUPPRESSIONS");
-  const { entries } = await list(query, Number.POSITIVE_INFINITY, "");
+  const { entries } = await listSuppressions(query, Number.POSITIVE_INFINITY, "");
   const hasTopics = entries.some(({ topic }) => topic !== "");
   const rows = entries.map(({ address, reason, at, actor, note, topic }) => [
     address,
@@ -74,17 +74,17 @@ async function exportCsv(query: Query) {
     ...(hasTopics ? [topic] : []),
   ]);
   const header = ["address", "reason", "at", "actor", "note", ...(hasTopics ? ["topic"] : [])];
-  save("suppressions", csvOf([header, ...rows], asTextFormula));
+  saveCsv("suppressions", csvOf([header, ...rows], asTextFormula));
 }
 
 export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRoute, { page: "suppressions" }> }) {
   const { workspace, search = "" } = place;
-  const reason = reasons.find(({ key }) => key === place.reason);
-  const query = { workspace, search: useSettled(search.trim()), reason: reason?.reason };
+  const reason = suppressionReasons.find(({ key }) => key === place.reason);
+  const query = { workspace, search: useDebounced(search.trim()), reason: reason?.reason };
   const pager = usePager(JSON.stringify(query));
-  const read = useAnswer(
+  const read = useApiQuery(
     ["suppressions", workspace, query, pager.token],
-    (signal) => list(query, pageSize, pager.token, signal),
+    (signal) => listSuppressions(query, pageSize, pager.token, signal),
     {
       keep: 2,
       every: 15_000,
@@ -123,7 +123,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
     <Page
       title="Suppression list"
       named="Suppression list"
-      beside={read.data && many(read.data.total, "entry", "entries")}
+      beside={read.data && pluralise(read.data.total, "entry", "entries")}
       actions={
         <>
           <Button disabled={exporting.busy || !read.data?.entries.length} onClick={exporting.submit}>
@@ -142,18 +142,21 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
         <SearchField
           label="Search addresses"
           value={search}
-          set={(next) => go({ ...place, search: next || undefined }, true)}
+          set={(next) => navigate({ ...place, search: next || undefined }, true)}
         />
         <Picker
           label="Filter by reason"
           value={reason?.key ?? ""}
-          options={[{ value: "", label: "All reasons" }, ...reasons.map(({ key, label }) => ({ value: key, label }))]}
-          choose={(value) => go({ ...place, reason: value || undefined }, true)}
+          options={[
+            { value: "", label: "All reasons" },
+            ...suppressionReasons.map(({ key, label }) => ({ value: key, label })),
+          ]}
+          choose={(value) => navigate({ ...place, reason: value || undefined }, true)}
         />
       </div>
       {exporting.error && <ErrorBox error={exporting.error} again={exporting.submit} />}
       <Panel flush>
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {({ entries }) =>
             entries.length > 0 ? (
               <Table
@@ -163,15 +166,15 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
                 keyOf={(entry) => `${entry.address} ${entry.reason} ${entry.topic}`}
               />
             ) : filtered || pager.page > 1 ? (
-              <Empty title="No matching addresses" />
+              <EmptyState title="No matching addresses" />
             ) : (
-              <Empty icon="blocked" title="No suppressed addresses">
+              <EmptyState icon="blocked" title="No suppressed addresses">
                 Journeys and broadcasts don’t contact addresses on this list. Opt-outs and hard bounces are added
                 automatically. If you are moving from another tool, import its list before you go live.
-              </Empty>
+              </EmptyState>
             )
           }
-        </Shown>
+        </ReadResult>
         {read.data && <Pager pager={pager} next={read.data.next} loading={read.data.from !== pager.token} />}
       </Panel>
       {dialog === "add" && <AddAddresses workspace={workspace} close={close} />}

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { answersOf, resultOf } from "./answers";
+import { answersOf, parseResult } from "./answers";
 
-test("the answers that a journey asks for are offered", () => {
+test("the results that a journey tests for are offered as answers", () => {
   const journey = `
     - { to: granted, when: action.look.result == "approve" }
     - { to: asked, when: action.look.result == 'ask again' }
@@ -11,26 +11,26 @@ test("the answers that a journey asks for are offered", () => {
   expect(answersOf(journey, "score")).toEqual(["high"]);
 });
 
-test("who asks for yes takes no, too", () => {
+test("yes and no are both offered if a journey tests for yes or for any result", () => {
   expect(answersOf('when: action.look.result == "yes"', "look")).toEqual(["yes", "no"]);
   expect(answersOf("when: has(action.look.result)", "look")).toEqual(["yes", "no"]);
 });
 
-test("who does not look at the result is given none", () => {
+test("no answers are offered if a journey ignores the result", () => {
   expect(answersOf('when: action.look.status == "done"', "look")).toEqual([]);
   expect(answersOf('when: action.look.result == "yes"', "")).toEqual([]);
 });
 
-test("a text is a text, unless it is JSON", () => {
-  expect(resultOf(" yes ")).toEqual({ json: '"yes"', words: 'the text "yes"' });
-  expect(resultOf('"5"')).toEqual({ json: '"5"', words: 'the text "5"' });
-  expect(resultOf("5")).toEqual({ json: "5", words: "5" });
-  expect(resultOf('{"points": 3}')).toEqual({ json: '{"points": 3}', words: "JSON" });
-  expect(resultOf("")).toEqual({ json: "", words: "" });
-  expect(resultOf('{"points": ')).toHaveProperty("wrong");
+test("a typed result is treated as text unless it is valid JSON", () => {
+  expect(parseResult(" yes ")).toEqual({ json: '"yes"', words: 'the text "yes"' });
+  expect(parseResult('"5"')).toEqual({ json: '"5"', words: 'the text "5"' });
+  expect(parseResult("5")).toEqual({ json: "5", words: "5" });
+  expect(parseResult('{"points": 3}')).toEqual({ json: '{"points": 3}', words: "JSON" });
+  expect(parseResult("")).toEqual({ json: "", words: "" });
+  expect(parseResult('{"points": ')).toHaveProperty("wrong");
 });
 
 test("a typed outcome matches an offered one in any case", () => {
-  expect(resultOf(" Won ", ["won", "lost"])).toMatchObject({ json: '"won"' });
+  expect(parseResult(" Won ", ["won", "lost"])).toMatchObject({ json: '"won"' });
   expect(answersOf(`when: action.call.result in ["won", 'call back']`, "call")).toEqual(["won", "call back"]);
 });

@@ -1,6 +1,6 @@
 // Suggests outcomes for a task, and converts a typed outcome into the result that the journey receives.
 
-const usual = ["yes", "no"];
+const defaultAnswers = ["yes", "no"];
 
 /**
  * The strings that a journey compares an action's result with, or *yes* and *no* if there are none. Empty if the
@@ -15,13 +15,13 @@ export function answersOf(journey: string, awaited: string): string[] {
     ([, items = ""]) => [...items.matchAll(new RegExp(text, "g"))],
   );
   const answers = [...new Set([...found, ...listed].map(([, double, single]) => double ?? single ?? ""))];
-  return answers.every((answer) => usual.includes(answer)) ? usual : answers;
+  return answers.every((answer) => defaultAnswers.includes(answer)) ? defaultAnswers : answers;
 }
 
 export type Result = { json: string; words: string } | { wrong: string };
 
 /** Parses a typed outcome as JSON or text. Text that differs from one of `answers` only in case becomes that answer. */
-export function resultOf(typed: string, answers: readonly string[] = []): Result {
+export function parseResult(typed: string, answers: readonly string[] = []): Result {
   const text = typed.trim();
   if (text === "") return { json: "", words: "" };
   const answer = answers.find((one) => one === text) ?? answers.find((one) => one.toLowerCase() === text.toLowerCase());

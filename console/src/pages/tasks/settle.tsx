@@ -1,15 +1,26 @@
 // The dialogs that take over a task, and that complete it or close it as not done.
 import { useRef, useState } from "react";
 import { Link, OutsideLink } from "../../routing";
-import { Check, Choice, Decision, Quiet, Tag, TextArea, TextField, Time, useBatch, useWho } from "../../components";
+import {
+  Checkbox,
+  ChoiceGroup,
+  ConfirmDialog,
+  MutedText,
+  Tag,
+  TextArea,
+  TextField,
+  Time,
+  useBatch,
+  useActorFields,
+} from "../../components";
 import { newId } from "../../format/ids";
 import { titleOf } from "../../format/states";
 import { now } from "../../format/times";
-import { Failed } from "../../format/api-error";
-import { Executions, Journeys, readJson, refreshAll, showPlain, useRead } from "../../api";
-import { claimTask, completeTask, owedOf, type Task } from "../../api/executions/tasks";
+import { OperationError } from "../../format/api-error";
+import { Executions, Journeys, readJson, refreshAll, formatPlainValue, useRead } from "../../api";
+import { claimTask, completeTask, pendingActionOf, type Task } from "../../api/executions/tasks";
 import { type Titles, useTitles } from "../../api/journeys/titles";
-import { answersOf, resultOf } from "./answers";
+import { answersOf, parseResult } from "./answers";
 import { NextStage } from "./next-stage";
 import { StaleTag } from "./stale";
 import style from "./tasks.module.css";
@@ -24,8 +35,8 @@ export const titleOfTask = ({ title, queue }: Task) => title || titleOf(queue);
 export const isOverdue = ({ due }: Task) => due !== undefined && due < now();
 
 /** Assigns a task to the user, after asking for their name or confirming that it is taken from its assignee. */
-export function Take({ workspace, task, close }: Props) {
-  const who = useWho({ why: false });
+export function ClaimTaskDialog({ workspace, task, close }: Props) {
+  const who = useActorFields({ why: false });
   const ids = useRef([newId(), newId()]);
   const act = async () => {
     const [first = "", second = ""] = ids.current;
@@ -35,14 +46,14 @@ export function Take({ workspace, task, close }: Props) {
       await claimTask(task, by.actor, { ...by, requestId: second });
     } catch (error) {
       // A refused request is retried under new IDs. After an unknown outcome, the same IDs are reused.
-      if (error instanceof Failed && !error.apiError.unknown) ids.current = [newId(), newId()];
+      if (error instanceof OperationError && !error.apiError.unknown) ids.current = [newId(), newId()];
       throw error;
     } finally {
       void refreshAll();
     }
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={titleOfTask(task)}
       verb={task.claimedBy === "" ? "Assign to me" : "Reassign to me"}
       needs={who.needs}
@@ -52,14 +63,14 @@ export function Take({ workspace, task, close }: Props) {
     >
       {task.claimedBy !== "" && <p>This task is assigned to {task.claimedBy}, who may be working on it.</p>}
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 /** Standard task fields, which are left out of the task's details. */
-const known = ["title", "due", "opened", "to", "await", "cancel_on_leave"];
+const standardFields = ["title", "due", "opened", "to", "await", "cancel_on_leave"];
 
-function About({ task, titles }: { task: Task; titles: Titles }) {
+function TaskDetails({ task, titles }: { task: Task; titles: Titles }) {
   const data = readJson(task.data);
   const more = typeof data === "object" && data !== null ? Object.entries(data) : [];
   return (
@@ -67,7 +78,7 @@ function About({ task, titles }: { task: Task; titles: Titles }) {
       <dt>Customer</dt>
       <dd>
         <Link to={{ page: "execution", id: task.execution }}>{task.customer?.value}</Link>{" "}
-        <Quiet>in {titles.journey(task.journey)}</Quiet>
+        <MutedText>in {titles.journey(task.journey)}</MutedText>
       </dd>
       {task.due !== undefined && (
         <>
@@ -78,12 +89,12 @@ function About({ task, titles }: { task: Task; titles: Titles }) {
         </>
       )}
       {more
-        .filter(([key]) => !known.includes(key) && !(key === "outcomes" && task.outcomes.length > 0))
+        .filter(([key]) => !standardFields.includes(key) && !(key === "outcomes" && task.outcomes.length > 0))
         .map(([key, value]) => (
           <div key={key}>
             <dt>{titleOf(key)}</dt>
             <dd>
-              <OutsideLink url={showPlain(value)} />
+              <OutsideLink url={formatPlainValue(value)} />
             </dd>
           </div>
         ))}
@@ -91,13 +102,13 @@ function About({ task, titles }: { task: Task; titles: Titles }) {
   );
 }
 
-const hows = [
+const completionOptions = [
   ["done", "Done"],
   ["failed", "Can’t be done"],
 ] as const;
 
-export function Complete({ workspace, task, close }: Props) {
-  const who = useWho({ why: false });
+export function CompleteTaskDialog({ workspace, task, close }: Props) {
+  const who = useActorFields({ why: false });
   const [how, setHow] = useState<"done" | "failed">("done");
   const [text, setText] = useState("");
   const [custom, setCustom] = useState(false);
@@ -105,7 +116,7 @@ export function Complete({ workspace, task, close }: Props) {
   const [because, setBecause] = useState("");
   const [notes, setNotes] = useState("");
   const execution = useRead(Executions.method.get, { execution: { workspace, id: task.execution } }).data?.execution;
-  const owed = execution && owedOf(task, execution);
+  const owed = execution && pendingActionOf(task, execution);
   const awaited = owed?.action?.awaited;
   const fixed = task.outcomes.length > 0;
   const journey = useRead(
@@ -115,7 +126,7 @@ export function Complete({ workspace, task, close }: Props) {
   ).data;
   const has = owed?.claimedBy ?? task.claimedBy;
   const answers = fixed ? task.outcomes : answersOf(journey?.text ?? "", awaited ?? "");
-  const result = resultOf(text, answers);
+  const result = parseResult(text, answers);
   const wrong = "wrong" in result;
   const json = new TextEncoder().encode(wrong ? "" : result.json);
   const { act } = useBatch([{ item: task, key: task.id, label: task.title }], (_, requestId) =>
@@ -129,7 +140,7 @@ export function Complete({ workspace, task, close }: Props) {
   // The wording of a reason does not change where the customer goes.
   const chosen = how === "failed" ? { failed: "preview" } : missing || wrong ? undefined : { result: json };
   return (
-    <Decision
+    <ConfirmDialog
       title={titleOfTask(task)}
       verb={how === "done" ? "Complete task" : "Close as not done"}
       danger={how === "failed"}
@@ -150,9 +161,9 @@ export function Complete({ workspace, task, close }: Props) {
         </Tag>
       )}
       <StaleTag task={task} />
-      <About task={task} titles={titles} />
+      <TaskDetails task={task} titles={titles} />
       <div>
-        <Choice label="Status" value={how} options={hows} choose={setHow} />
+        <ChoiceGroup label="Status" value={how} options={completionOptions} choose={setHow} />
       </div>
       {how === "failed" ? (
         <TextArea
@@ -169,7 +180,7 @@ export function Complete({ workspace, task, close }: Props) {
             <fieldset className={style.outcomes}>
               <legend>Outcome</legend>
               {answers.map((answer) => (
-                <Check
+                <Checkbox
                   key={answer}
                   type="radio"
                   name="outcome"
@@ -182,7 +193,7 @@ export function Complete({ workspace, task, close }: Props) {
                 />
               ))}
               {!fixed && (
-                <Check
+                <Checkbox
                   type="radio"
                   name="outcome"
                   label="Other"
@@ -223,6 +234,6 @@ export function Complete({ workspace, task, close }: Props) {
       )}
       <NextStage workspace={workspace} task={task} completion={chosen} />
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

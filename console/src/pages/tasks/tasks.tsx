@@ -1,18 +1,18 @@
 // The tasks that journeys have created, and their assignees.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
   announce,
-  AsCommand,
+  CliEquivalent,
   Button,
-  Choice,
+  ChoiceGroup,
   type Column,
-  Empty,
+  EmptyState,
   Page,
   Panel,
   Picker,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Table,
   Tag,
   Time,
@@ -21,17 +21,17 @@ import {
 } from "../../components";
 import { newId } from "../../format/ids";
 import { myName } from "../../format/me";
-import { many } from "../../format/numbers";
-import { quoted } from "../../format/shell";
+import { pluralise } from "../../format/numbers";
+import { shellQuote } from "../../format/shell";
 import { titleOf } from "../../format/states";
 import { refreshAll, useRead } from "../../api";
 import { claimTask, type Task, Tasks } from "../../api/executions/tasks";
-import { Complete, isOverdue, Take, titleOfTask } from "./settle";
+import { CompleteTaskDialog, isOverdue, ClaimTaskDialog, titleOfTask } from "./settle";
 import { StaleTag } from "./stale";
 import style from "./tasks.module.css";
 
 /** The most tasks to list, earliest due first. */
-const most = 200;
+const MAX_TASKS = 200;
 
 interface Claim {
   task: Task;
@@ -57,26 +57,26 @@ function useClaim(workspace: string) {
   return { error: failure, start: (task: Task, to: string) => run({ task, to, id: newId() }) };
 }
 
-type TasksPlace = Extract<WorkspaceRoute, { page: "tasks" }>;
+type TasksRoute = Extract<WorkspaceRoute, { page: "tasks" }>;
 
-function Nothing({ place }: { place: TasksPlace }) {
+function NoTasks({ place }: { place: TasksRoute }) {
   if (place.queue !== undefined || place.mine) {
     return (
-      <Empty
+      <EmptyState
         title={place.mine ? "You have no open tasks" : "No open tasks in this queue"}
-        action={<Button onClick={() => go({ page: "tasks" })}>Show all open tasks</Button>}
+        action={<Button onClick={() => navigate({ page: "tasks" })}>Show all open tasks</Button>}
       />
     );
   }
-  return <Empty title="No open tasks">Tasks appear here when a journey runs a Create task action.</Empty>;
+  return <EmptyState title="No open tasks">Tasks appear here when a journey runs a Create task action.</EmptyState>;
 }
 
-export default function TasksPage({ place }: { place: TasksPlace }) {
+export default function TasksPage({ place }: { place: TasksRoute }) {
   const { workspace, queue, mine = false } = place;
   const me = myName();
   const read = useRead(
     Tasks.method.list,
-    { workspace, queue, claimedBy: mine ? me : "", limit: most },
+    { workspace, queue, claimedBy: mine ? me : "", limit: MAX_TASKS },
     { when: !mine || me !== "", keep: 2 },
   );
   const all = useRead(Tasks.method.list, { workspace, limit: 1_000 }, { every: 60_000 }).data?.tasks ?? [];
@@ -124,7 +124,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
       key: "has",
       title: "Assignee",
       render: ({ claimedBy }) =>
-        claimedBy === "" ? <Quiet>Unassigned</Quiet> : claimedBy === me ? <b>You</b> : claimedBy,
+        claimedBy === "" ? <MutedText>Unassigned</MutedText> : claimedBy === me ? <b>You</b> : claimedBy,
     },
     {
       key: "deeds",
@@ -159,7 +159,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
       named="Tasks"
       beside={
         tasks.length > 0 &&
-        `${read.data?.more ? `first ${tasks.length}` : many(tasks.length, "open task")}${overdue > 0 ? `, ${overdue} overdue` : ""}`
+        `${read.data?.more ? `first ${tasks.length}` : pluralise(tasks.length, "open task")}${overdue > 0 ? `, ${overdue} overdue` : ""}`
       }
       actions={
         <>
@@ -171,18 +171,18 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
                 { value: "", label: "All queues" },
                 ...queues.map((name) => ({ value: name, label: titleOf(name) })),
               ]}
-              choose={(next) => go({ ...place, queue: next || undefined })}
+              choose={(next) => navigate({ ...place, queue: next || undefined })}
             />
           )}
           {(me !== "" || mine) && (
-            <Choice
+            <ChoiceGroup
               label="Show"
               value={mine ? "mine" : "all"}
               options={[
                 ["all", "All tasks"],
                 ["mine", "My tasks"],
               ]}
-              choose={(next) => go({ ...place, mine: next === "mine" || undefined })}
+              choose={(next) => navigate({ ...place, mine: next === "mine" || undefined })}
             />
           )}
         </>
@@ -193,34 +193,34 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
         {missing > 0 && (
           <p className={style.note}>
             <Tag tone="warn" icon="warning">
-              Incomplete: {many(missing, "shard")} unavailable
+              Incomplete: {pluralise(missing, "shard")} unavailable
             </Tag>
           </p>
         )}
         {mine && me === "" ? (
-          <Nothing place={place} />
+          <NoTasks place={place} />
         ) : (
-          <Shown read={read} lines={8}>
+          <ReadResult read={read} lines={8}>
             {() =>
               tasks.length === 0 ? (
-                <Nothing place={place} />
+                <NoTasks place={place} />
               ) : (
                 <Table caption="Open tasks" columns={columns} rows={tasks} keyOf={({ id }) => id} />
               )
             }
-          </Shown>
+          </ReadResult>
         )}
       </Panel>
-      <AsCommand>
+      <CliEquivalent>
         {[
           "sojourn task list",
-          ...(queue ? [`--queue ${quoted(queue)}`] : []),
-          ...(mine ? [`--of ${quoted(me)}`] : []),
+          ...(queue ? [`--queue ${shellQuote(queue)}`] : []),
+          ...(mine ? [`--of ${shellQuote(me)}`] : []),
         ].join(" ")}
-      </AsCommand>
-      {taking && <Take workspace={workspace} task={taking} close={() => setTaking(undefined)} />}
+      </CliEquivalent>
+      {taking && <ClaimTaskDialog workspace={workspace} task={taking} close={() => setTaking(undefined)} />}
       {settling && (
-        <Complete
+        <CompleteTaskDialog
           workspace={workspace}
           task={tasks.find(({ id }) => id === settling.id) ?? settling}
           close={() => setSettling(undefined)}

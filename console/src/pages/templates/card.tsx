@@ -5,13 +5,13 @@ import { withSamples } from "../../document/samples";
 import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
 import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
-import { call, useAnswer, useRead } from "../../api";
+import { call, useApiQuery, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { type Template, Templates } from "../../api/messaging/templates";
 import style from "./card.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
 
-const attributes = JSON.stringify({ name: "Alex", first_name: "Alex" });
+const sampleAttributes = JSON.stringify({ name: "Alex", first_name: "Alex" });
 
 /** The email is rendered when its card first comes into view. */
 function Thumbnail({ workspace, template: { name, revision } }: { workspace: string; template: Template }) {
@@ -23,9 +23,9 @@ function Thumbnail({ workspace, template: { name, revision } }: { workspace: str
     if (box.current) watch.observe(box.current);
     return () => watch.disconnect();
   }, []);
-  const html = useAnswer(
+  const html = useApiQuery(
     ["thumbnail", workspace, name, String(revision)],
-    (signal) => call(Templates.method.preview, { workspace, name, attributes }, signal),
+    (signal) => call(Templates.method.preview, { workspace, name, attributes: sampleAttributes }, signal),
     { every: false, when: isSeen },
   ).data?.email?.html;
   useEffect(() => {

@@ -1,26 +1,26 @@
 import { expect, test } from "vitest";
-import { isLayout, joinLayout, partsOf, splitLayout, textOf } from "./draft";
+import { isLayout, joinLayout, parseTemplate, splitLayout, printTemplate } from "./draft";
 
-test("a template has a subject and a text", () => {
-  expect(partsOf("Subject: Hi, {{ customer.name }}\n\n\nDear you,\n\nbye\n")).toEqual({
+test("a template is split into its subject and body", () => {
+  expect(parseTemplate("Subject: Hi, {{ customer.name }}\n\n\nDear you,\n\nbye\n")).toEqual({
     subject: "Hi, {{ customer.name }}",
     body: "Dear you,\n\nbye\n",
   });
-  expect(partsOf("\uFEFFsubject : Hi\r\n\r\na\r\nb")).toEqual({ subject: "Hi", body: "a\nb" });
-  expect(partsOf("")).toEqual({ subject: "", body: "" });
+  expect(parseTemplate("\uFEFFsubject : Hi\r\n\r\na\r\nb")).toEqual({ subject: "Hi", body: "a\nb" });
+  expect(parseTemplate("")).toEqual({ subject: "", body: "" });
   const text = "Subject: Hi\n\nDear you";
-  expect(textOf(partsOf(text))).toBe(text);
+  expect(printTemplate(parseTemplate(text))).toBe(text);
 });
 
 test("header lines are read as the server reads them, and written above the subject", () => {
-  const parts = partsOf("from: Maya\nSubject: Hi\nColor: #fff\nreply_to: a@x.test\n\nFrom: the team");
+  const parts = parseTemplate("from: Maya\nSubject: Hi\nColor: #fff\nreply_to: a@x.test\n\nFrom: the team");
   expect(parts).toEqual({ from: "Maya", subject: "Hi", colour: "#fff", replyTo: "a@x.test", body: "From: the team" });
-  expect(textOf(parts)).toBe("From: Maya\nReply-To: a@x.test\nColour: #fff\nSubject: Hi\n\nFrom: the team");
-  expect(partsOf("Subject: Lead\nFrom: Ann")).toEqual({ subject: "Lead", body: "From: Ann" });
+  expect(printTemplate(parts)).toBe("From: Maya\nReply-To: a@x.test\nColour: #fff\nSubject: Hi\n\nFrom: the team");
+  expect(parseTemplate("Subject: Lead\nFrom: Ann")).toEqual({ subject: "Lead", body: "From: Ann" });
 });
 
 test("a layout's header and footer keep what is typed into them", () => {
-  expect(isLayout(partsOf("# Acme\n\n{{content}}"))).toBe(true);
+  expect(isLayout(parseTemplate("# Acme\n\n{{content}}"))).toBe(true);
   for (const halves of [
     ["", ""],
     ["a\n", "\nb"],

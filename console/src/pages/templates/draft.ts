@@ -15,9 +15,9 @@ const headers = {
 type Header = keyof typeof headers;
 
 /** A layout has no subject. */
-export type Parts = { [header in Header]?: string } & { body: string };
+export type TemplateParts = { [header in Header]?: string } & { body: string };
 
-export interface Draft extends Parts {
+export interface Draft extends TemplateParts {
   /** The revision that it is based on; 0 for a new template. */
   revision: bigint;
 }
@@ -25,9 +25,9 @@ export interface Draft extends Parts {
 const keys = Object.keys(headers) as Header[];
 const HEADER_LINE = /^\s*(layout|language|from|reply[-_ ]to|colou?r|preheader|subject)\s*:(.*)$/is;
 
-export function partsOf(text: string): Parts {
+export function parseTemplate(text: string): TemplateParts {
   const lines = text.trimStart().split(/\r?\n/);
-  const parts: Parts = { body: "", ...(text.trim() === "" && { subject: "" }) };
+  const parts: TemplateParts = { body: "", ...(text.trim() === "" && { subject: "" }) };
   let count = 0;
   for (const line of lines) {
     const [, name = "", value = ""] = HEADER_LINE.exec(line) ?? [];
@@ -40,12 +40,12 @@ export function partsOf(text: string): Parts {
   return { ...parts, body: lines.slice(count).join("\n").replace(/^\n+/, "") };
 }
 
-export function textOf(parts: Parts): string {
+export function printTemplate(parts: TemplateParts): string {
   const lines = keys.flatMap((key) => (parts[key]?.trim() ? `${headers[key]}: ${parts[key].trim()}\n` : []));
   return lines.length === 0 ? parts.body : `${lines.join("")}\n${parts.body}`;
 }
 
-export const isLayout = ({ subject }: Parts) => subject === undefined;
+export const isLayout = ({ subject }: TemplateParts) => subject === undefined;
 
 export const joinLayout = (header: string, footer: string) => `${header}\n\n{{ content }}\n\n${footer}`;
 
@@ -62,7 +62,7 @@ export function splitLayout(body: string): [header: string, footer: string] | un
 
 const storageKey = (workspace: string, name: string) => `template ${workspace}/${name}`;
 
-function load(key: string): Draft | undefined {
+function readStoredDraft(key: string): Draft | undefined {
   try {
     const kept: unknown = JSON.parse(sessionStorage.getItem(key) ?? "null");
     if (typeof kept !== "object" || kept === null) return undefined;
@@ -75,29 +75,29 @@ function load(key: string): Draft | undefined {
 }
 
 /** Used while the browser's storage is unavailable. */
-const unstored = new Map<string, Draft | undefined>();
+const inMemoryDrafts = new Map<string, Draft | undefined>();
 
 export function storeDraft(workspace: string, name: string, draft: Draft | undefined) {
   const key = storageKey(workspace, name);
   try {
     if (draft) sessionStorage.setItem(key, JSON.stringify({ ...draft, revision: String(draft.revision) }));
     else sessionStorage.removeItem(key);
-    unstored.delete(key);
+    inMemoryDrafts.delete(key);
   } catch {
-    unstored.set(key, draft);
+    inMemoryDrafts.set(key, draft);
   }
 }
 
 export function loadDraft(workspace: string, name: string): Draft | undefined {
   const key = storageKey(workspace, name);
-  return unstored.has(key) ? unstored.get(key) : load(key);
+  return inMemoryDrafts.has(key) ? inMemoryDrafts.get(key) : readStoredDraft(key);
 }
 
 /** The templates that have unsaved changes. */
 export function draftNames(workspace: string): string[] {
   const prefix = storageKey(workspace, "");
   const namesOf = (stored: string[]) =>
-    [...new Set([...stored, ...unstored.keys()])]
+    [...new Set([...stored, ...inMemoryDrafts.keys()])]
       .flatMap((key) => (key.startsWith(prefix) ? [key.slice(prefix.length)] : []))
       .filter((name) => loadDraft(workspace, name));
   try {
@@ -109,7 +109,7 @@ export function draftNames(workspace: string): string[] {
 
 /** Adjusts an error's line number. The server counts the header lines, which the editor shows as separate fields. */
 export function withBodyLine({ message, line }: { message: string; line: number }, text: string): string {
-  const { body } = partsOf(text);
+  const { body } = parseTemplate(text);
   const starts = [body, splitLayout(body)?.[1] ?? body].map(
     (part) => text.split("\n").length - part.split("\n").length,
   );

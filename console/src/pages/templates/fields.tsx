@@ -6,7 +6,7 @@ import { type FieldGroup, FieldPicker } from "../../components/field-picker";
 import { titleOf } from "../../format/states";
 import { useRead } from "../../api";
 import { Part, Templates } from "../../api/messaging/templates";
-import { DEFAULT_COLOUR, type Parts, isDocument, joinLayout, splitLayout } from "./draft";
+import { DEFAULT_COLOUR, type TemplateParts, isDocument, joinLayout, splitLayout } from "./draft";
 import { MarkdownField } from "./markdown-field";
 import style from "./templates.module.css";
 import { useFields } from "./use-fields";
@@ -15,13 +15,13 @@ interface FieldsProps {
   workspace: string;
   /** The language of a variant; empty for the default. */
   variant: string;
-  parts: Parts;
-  edit: (part: Partial<Parts>) => void;
+  parts: TemplateParts;
+  edit: (part: Partial<TemplateParts>) => void;
   /** The server's objection to the text. */
   error: { part: Part; message: string } | undefined;
 }
 
-const partOf = {
+const partByField = {
   subject: Part.SUBJECT,
   preheader: Part.PREHEADER,
   from: Part.FROM,
@@ -32,8 +32,8 @@ const partOf = {
   body: Part.UNSPECIFIED,
 };
 
-const errorAt = (field: keyof typeof partOf, error: FieldsProps["error"]) =>
-  error?.part === partOf[field] ? error.message : undefined;
+const errorAt = (field: keyof typeof partByField, error: FieldsProps["error"]) =>
+  error?.part === partByField[field] ? error.message : undefined;
 
 interface LineProps extends Omit<FieldsProps, "workspace"> {
   name: "subject" | "preheader" | "from" | "replyTo" | "language";
@@ -43,7 +43,7 @@ interface LineProps extends Omit<FieldsProps, "workspace"> {
   fields?: readonly FieldGroup[];
 }
 
-function Line({ name, parts, edit, error, fields, label, hint, placeholder }: LineProps) {
+function LineField({ name, parts, edit, error, fields, label, hint, placeholder }: LineProps) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <div className={style.line}>
@@ -65,8 +65,8 @@ function Line({ name, parts, edit, error, fields, label, hint, placeholder }: Li
 
 const Sender = (props: FieldsProps) => (
   <div className={style.pair}>
-    <Line {...props} name="from" label="From" placeholder="Default sender" hint="A name, or Name <address>" />
-    <Line {...props} name="replyTo" label="Reply to" placeholder="Default" />
+    <LineField {...props} name="from" label="From" placeholder="Default sender" hint="A name, or Name <address>" />
+    <LineField {...props} name="replyTo" label="Reply to" placeholder="Default" />
   </div>
 );
 
@@ -107,8 +107,14 @@ export function TemplateFields(props: FieldsProps) {
   ]);
   return (
     <>
-      <Line {...props} name="subject" label="Subject" fields={fields} />
-      <Line {...props} name="preheader" label="Preheader" hint="Inboxes show it after the subject." fields={fields} />
+      <LineField {...props} name="subject" label="Subject" fields={fields} />
+      <LineField
+        {...props}
+        name="preheader"
+        label="Preheader"
+        hint="Inboxes show it after the subject."
+        fields={fields}
+      />
       <MarkdownField
         workspace={workspace}
         label="Message"
@@ -146,7 +152,7 @@ export function TemplateFields(props: FieldsProps) {
           ))}
         </SelectField>
         {props.variant === "" && (
-          <Line
+          <LineField
             {...props}
             name="language"
             label="Written in"

@@ -1,8 +1,8 @@
 // The earlier revisions of a template, and restoring one.
 import { useState } from "react";
-import { Decision, Quiet, Shown, Time, useWho } from "../../components";
-import { Failed, refusal } from "../../format/api-error";
-import { change, refreshAll, useRead } from "../../api";
+import { ConfirmDialog, MutedText, ReadResult, Time, useActorFields } from "../../components";
+import { OperationError, localRefusal } from "../../format/api-error";
+import { callWrite, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
 import { loadDraft } from "./draft";
@@ -10,7 +10,7 @@ import { templateTitle } from "./language";
 import style from "./templates.module.css";
 
 /** A revision's text, with the lines marked that the current one lacks. */
-function Text({ text, current }: { text: string; current: string }) {
+function RevisionText({ text, current }: { text: string; current: string }) {
   const kept = new Set(current.split("\n"));
   return (
     <pre>
@@ -28,7 +28,7 @@ interface Props {
 
 export function History({ workspace, saved, restored, close }: Props) {
   const { name } = saved;
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const maySave = useCan("journeys.publish");
   const read = useRead(Templates.method.listRevisions, { workspace, name });
   const [picked, pick] = useState<bigint>();
@@ -38,13 +38,14 @@ export function History({ workspace, saved, restored, close }: Props) {
   const restore = async () => {
     pick(revision);
     const request = { workspace, name, text, expectedRevision: saved.revision, actor: who.actor() };
-    const response = await change(Templates.method.put, request);
+    const response = await callWrite(Templates.method.put, request);
     await refreshAll();
-    if (!response.saved) throw new Failed(refusal("Someone else has just changed it", "Nothing was restored."));
+    if (!response.saved)
+      throw new OperationError(localRefusal("Someone else has just changed it", "Nothing was restored."));
     restored();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`History of ${templateTitle(name)}`}
       verb="Restore this revision"
       wide
@@ -55,7 +56,7 @@ export function History({ workspace, saved, restored, close }: Props) {
       done="Revision restored"
     >
       <div className={style.history}>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {({ revisions }) => (
             <fieldset aria-label="Revisions">
               {revisions.map((each, at) => (
@@ -75,14 +76,14 @@ export function History({ workspace, saved, restored, close }: Props) {
               ))}
             </fieldset>
           )}
-        </Shown>
-        <Shown read={one}>{() => <Text text={text ?? ""} current={saved.text} />}</Shown>
+        </ReadResult>
+        <ReadResult read={one}>{() => <RevisionText text={text ?? ""} current={saved.text} />}</ReadResult>
       </div>
-      <Quiet>
+      <MutedText>
         Marked lines differ from the current text. Restoring applies to every email that has not been sent yet.
         {loadDraft(workspace, name) && " It discards your unsaved changes."}
-      </Quiet>
+      </MutedText>
       {maySave && who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }

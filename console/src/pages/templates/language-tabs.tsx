@@ -1,11 +1,11 @@
 // A tab for each language of a template or layout.
 import { useId, useState } from "react";
-import { go } from "../../routing";
-import { Button, Choice, Dialog, DialogForm, TextField } from "../../components";
+import { navigate } from "../../routing";
+import { Button, ChoiceGroup, Dialog, DialogForm, TextField } from "../../components";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
-import { draftNames, loadDraft, partsOf, storeDraft } from "./draft";
-import { commonLanguages, languageName, splitName, tagOf, translateFooter } from "./language";
+import { draftNames, loadDraft, parseTemplate, storeDraft } from "./draft";
+import { commonLanguages, languageName, splitName, languageTagOf, translateFooter } from "./language";
 import style from "./templates.module.css";
 
 interface AddProps {
@@ -18,16 +18,16 @@ interface AddProps {
 function AddLanguage({ workspace, original, existing, close }: AddProps) {
   const list = useId();
   const [typed, setTyped] = useState("");
-  const tag = tagOf(typed);
+  const tag = languageTagOf(typed);
   const add = (language: string) => {
     const name = `${original.name}.${language}`;
     if (!existing.includes(name)) {
-      const parts = loadDraft(workspace, original.name) ?? partsOf(original.text);
+      const parts = loadDraft(workspace, original.name) ?? parseTemplate(original.text);
       const body = translateFooter(parts.body, language);
       storeDraft(workspace, name, { ...parts, language: undefined, body, revision: 0n });
     }
     close();
-    go({ page: "template", name });
+    navigate({ page: "template", name });
   };
   return (
     <Dialog title="Add a language" close={close}>
@@ -81,11 +81,11 @@ export function LanguageTabs({ workspace, name }: { workspace: string; name: str
     languageName(splitName(one)[1]) + (saved?.includes(one) === false ? " (not saved)" : "");
   return (
     <div className={style.languages}>
-      <Choice
+      <ChoiceGroup
         label="Languages"
         value={name}
         options={[[base, "Default"], ...variants.map((one) => [one, label(one)] as const)]}
-        choose={(chosen) => go({ page: "template", name: chosen })}
+        choose={(chosen) => navigate({ page: "template", name: chosen })}
       />
       <Button
         needs="journeys.publish"

@@ -29,7 +29,7 @@ export const variantsOf = (base: string, all: readonly Template[]) =>
   all.filter(({ name }) => name.startsWith(`${base}.`));
 
 /** The label of the unsubscribe link that the console adds. */
-const unsubscribe = new Map(
+const unsubscribeLabels = new Map(
   Object.entries({
     ar: "إلغاء الاشتراك",
     cs: "Odhlásit odběr",
@@ -63,16 +63,16 @@ const unsubscribe = new Map(
   }),
 );
 
-export const commonLanguages = [...unsubscribe.keys()];
+export const commonLanguages = [...unsubscribeLabels.keys()];
 
 export const unsubscribeLabel = (tag = "") =>
-  unsubscribe.get(tag) ?? unsubscribe.get(tag.split("-")[0] ?? "") ?? "Unsubscribe";
+  unsubscribeLabels.get(tag) ?? unsubscribeLabels.get(tag.split("-")[0] ?? "") ?? "Unsubscribe";
 
 export const translateFooter = (body: string, tag: string) =>
   body.replace(/(?<=\[)Unsubscribe(?=\]\(unsubscribe:\))|(?<=>)Unsubscribe(?=<\/a>)/g, unsubscribeLabel(tag));
 
 /** The tag for `German`, `de` or `pt_br`. */
-export function tagOf(typed: string): string | undefined {
+export function languageTagOf(typed: string): string | undefined {
   const text = typed.trim().toLowerCase();
   const named = commonLanguages.find((tag) => languageName(tag).toLowerCase() === text);
   const [, language, script, region] = /^([a-z]{2,3})(?:[-_]([a-z]{4}))?(?:[-_]([a-z]{2}|\d{3}))?$/.exec(text) ?? [];

@@ -1,25 +1,25 @@
 // The email templates and layouts of a workspace.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import { slug } from "../../document/ids";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   type Column,
   Dialog,
   DialogForm,
-  Empty,
+  EmptyState,
   ErrorBox,
   Notice,
   Page,
   Panel,
-  Shown,
+  ReadResult,
   Table,
   TextField,
   Time,
   useWrite,
 } from "../../components";
-import { many } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { Gallery } from "./card";
@@ -39,7 +39,7 @@ const layoutColumns = (templates: readonly Template[]): Column<Template>[] => [
   {
     key: "used",
     title: "Used by",
-    render: ({ name }) => many(templates.filter(({ layout }) => layout === name).length, "template"),
+    render: ({ name }) => pluralise(templates.filter(({ layout }) => layout === name).length, "template"),
   },
   { key: "saved", title: "Saved", render: ({ savedAt }) => <Time at={savedAt} /> },
   { key: "by", title: "By", render: ({ actor }) => actor },
@@ -52,7 +52,7 @@ interface NewProps {
   close: () => void;
 }
 
-function New({ workspace, kind, known, close }: NewProps) {
+function NewTemplateDialog({ workspace, kind, known, close }: NewProps) {
   const [typed, setTyped] = useState("");
   const name = typed.trim() === "" ? "" : slug(typed, kind);
   const existing = known.find((template) => template.name === name);
@@ -62,7 +62,7 @@ function New({ workspace, kind, known, close }: NewProps) {
     if (!existing && (!unsaved || isLayout(unsaved) !== (kind === "layout"))) {
       storeDraft(workspace, name, (kind === "layout" ? newLayout : newTemplate)(await readStarter(workspace)));
     }
-    go({ page: "template", name });
+    navigate({ page: "template", name });
   });
   return (
     <Dialog title={`New ${kind}`} close={close}>
@@ -107,7 +107,7 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
     <Page
       title="Email templates"
       named="Email templates"
-      beside={templates.length > 0 && many(templates.length, "template")}
+      beside={templates.length > 0 && pluralise(templates.length, "template")}
       actions={
         <>
           <Button needs="journeys.publish" onClick={() => setCreating("layout")}>
@@ -135,11 +135,11 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
           ))}
         </Notice>
       )}
-      <Shown read={read}>
+      <ReadResult read={read}>
         {() =>
           templates.length === 0 ? (
             <Panel flush>
-              <Empty
+              <EmptyState
                 icon="email"
                 title="No templates yet"
                 action={
@@ -150,20 +150,22 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
               >
                 A template is the subject and text of an email, which you can send from a journey or as a broadcast. A
                 layout gives your templates the same header, footer and colour.
-              </Empty>
+              </EmptyState>
             </Panel>
           ) : (
             <Gallery workspace={workspace} templates={templates} all={all} />
           )
         }
-      </Shown>
+      </ReadResult>
       {layouts.length > 0 && (
         <Panel title="Layouts" flush>
           <Table caption="Email layouts" columns={layoutColumns(templates)} rows={layouts} keyOf={({ name }) => name} />
         </Panel>
       )}
-      <AsCommand>sojourn template list</AsCommand>
-      {creating && <New workspace={workspace} kind={creating} known={all} close={() => setCreating(undefined)} />}
+      <CliEquivalent>sojourn template list</CliEquivalent>
+      {creating && (
+        <NewTemplateDialog workspace={workspace} kind={creating} known={all} close={() => setCreating(undefined)} />
+      )}
     </Page>
   );
 }

@@ -7,14 +7,24 @@ import { TemplateEditor } from "../../components/editor/template-editor";
 import { type FieldGroup, FieldPicker, FieldSelect, placeholderOf } from "../../components/field-picker";
 import { isDocument } from "./draft";
 import { unsubscribeLabel } from "./language";
-import { type Format, type LinkKind, condition, divider, emphasis, htmlImage, lines, link, loop } from "./markdown";
+import {
+  type Format,
+  type LinkKind,
+  condition,
+  divider,
+  emphasis,
+  htmlImage,
+  toggleLineMarkers,
+  link,
+  loop,
+} from "./markdown";
 import { PictureChooser } from "./pictures";
 import style from "./templates.module.css";
 
 const bold = emphasis(2, "bold text");
 const italic = emphasis(1, "italic text");
 
-const field =
+const insertField =
   (expression: string): Format =>
   ({ text, from, to }) => {
     const gap = from === text.length && /[\p{L}\d,]$/u.test(text) ? " " : "";
@@ -24,7 +34,7 @@ const field =
 /** A new template has an empty paragraph between its greeting and its footer. Other texts continue at their end. */
 const startOfWriting = (text: string) => text.search(/(?<=\n\n)\n\n---|$/);
 
-const Tool = ({ name, act, face }: { name: string; act: () => void; face?: ReactNode }) => (
+const ToolbarButton = ({ name, act, face }: { name: string; act: () => void; face?: ReactNode }) => (
   <Button small look="quiet" aria-label={face ? name : undefined} title={face ? name : undefined} onClick={act}>
     {face ?? name}
   </Button>
@@ -158,26 +168,34 @@ export function MarkdownField({
     <div className={style.markdown}>
       <div className={style.caption}>
         {label}
-        <FieldSelect className={style.picker} groups={fields} insert={(expression) => apply(field(expression))} />
+        <FieldSelect className={style.picker} groups={fields} insert={(expression) => apply(insertField(expression))} />
       </div>
       <div className={style.box} data-invalid={error !== undefined}>
         <div className={style.toolbar} role="group" aria-label="Formatting">
           {!isHtml && (
             <>
-              <Tool name="Bold" act={() => apply(bold)} face={<b>B</b>} />
-              <Tool name="Italic" act={() => apply(italic)} face={<i>I</i>} />
-              <Tool name="Heading" act={() => apply(lines("heading"))} face="H" />
-              <Tool name="Bulleted list" act={() => apply(lines("bullets"))} face={<Icon name="bullets" />} />
-              <Tool name="Numbered list" act={() => apply(lines("numbers"))} face={<Icon name="numbers" />} />
-              <Tool name="Divider" act={() => apply(divider)} face="—" />
-              <Tool name="Link" act={() => askFor("link")} />
-              <Tool name="Button" act={() => askFor("button")} />
+              <ToolbarButton name="Bold" act={() => apply(bold)} face={<b>B</b>} />
+              <ToolbarButton name="Italic" act={() => apply(italic)} face={<i>I</i>} />
+              <ToolbarButton name="Heading" act={() => apply(toggleLineMarkers("heading"))} face="H" />
+              <ToolbarButton
+                name="Bulleted list"
+                act={() => apply(toggleLineMarkers("bullets"))}
+                face={<Icon name="bullets" />}
+              />
+              <ToolbarButton
+                name="Numbered list"
+                act={() => apply(toggleLineMarkers("numbers"))}
+                face={<Icon name="numbers" />}
+              />
+              <ToolbarButton name="Divider" act={() => apply(divider)} face="—" />
+              <ToolbarButton name="Link" act={() => askFor("link")} />
+              <ToolbarButton name="Button" act={() => askFor("button")} />
             </>
           )}
-          <Tool name="Image" act={() => askFor("image")} />
-          <Tool name="If" act={() => apply(condition)} />
-          <Tool name="For each" act={() => apply(loop)} />
-          <Tool name="Unsubscribe" act={() => apply(unsubscribe)} />
+          <ToolbarButton name="Image" act={() => askFor("image")} />
+          <ToolbarButton name="If" act={() => apply(condition)} />
+          <ToolbarButton name="For each" act={() => apply(loop)} />
+          <ToolbarButton name="Unsubscribe" act={() => apply(unsubscribe)} />
         </div>
         <div role="presentation" className={style.text} onKeyDown={onKeyDown}>
           <TemplateEditor

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Format, divider, emphasis, lines, link } from "./markdown";
+import { type Format, divider, emphasis, toggleLineMarkers, link } from "./markdown";
 
 /** Applies a format to a text whose selection is marked with « and ». */
 function format(marked: string, edit: Format): string {
@@ -17,13 +17,15 @@ test.each<[string, Format, string]>([
   ["a ***«word»*** b", italic, "a **word** b"],
   ["a «»", bold, "a **bold**"],
   ["«- one\n- two»", bold, "- **one**\n- **two**"],
-  ["Ti«»tle\nText", lines("heading"), "## Title\nText"],
-  ["«a\n\nb\n»Bye", lines("numbers"), "1. a\n2. b\n\nBye"],
-  ["«- a\n- b»", lines("bullets"), "a\nb"],
-  ["«- a\n- b»", lines("numbers"), "1. a\n2. b"],
-  ["«»\nText", lines("bullets"), "- \n\nText"],
+  ["Ti«»tle\nText", toggleLineMarkers("heading"), "## Title\nText"],
+  ["«a\n\nb\n»Bye", toggleLineMarkers("numbers"), "1. a\n2. b\n\nBye"],
+  ["«- a\n- b»", toggleLineMarkers("bullets"), "a\nb"],
+  ["«- a\n- b»", toggleLineMarkers("numbers"), "1. a\n2. b"],
+  ["«»\nText", toggleLineMarkers("bullets"), "- \n\nText"],
   ["See «this »now", link("link", "this", "example.com/a (b)"), "See [this](https://example.com/a%20%28b%29) now"],
   ["«»", link("link", "[Ann]", "ann@example.com"), "[\\[Ann\\]](mailto:ann@example.com)"],
   ["Hi«»\nBye", link("button", "Go", "{{ vars.url }}"), "Hi\n\n[Go]({{ vars.url }}){.button}\n\nBye"],
   ["Hi«»", divider, "Hi\n\n---\n\n"],
-])("%j is formatted", (marked, edit, expected) => expect(format(marked, edit)).toBe(expected));
+])("a formatting command turns %j into the expected Markdown", (marked, edit, expected) =>
+  expect(format(marked, edit)).toBe(expected),
+);

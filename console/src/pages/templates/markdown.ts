@@ -1,7 +1,7 @@
 // The toolbar's edits to Markdown text. Only the server renders it.
 
 /** A text and its selection. */
-export interface Selected {
+export interface TextSelection {
   text: string;
   from: number;
   to: number;
@@ -15,10 +15,10 @@ export interface Replacement {
   select?: [number, number];
 }
 
-export type Format = (selected: Selected) => Replacement;
+export type Format = (selected: TextSelection) => Replacement;
 
 /** Trims the selection: Markdown ignores emphasis marks next to a space, and a double click often selects one. */
-function trimmed({ text, from, to }: Selected): Selected {
+function trimSelection({ text, from, to }: TextSelection): TextSelection {
   const inner = text.slice(from, to);
   const start = to - inner.trimStart().length;
   return { text, from: start, to: start + inner.trim().length };
@@ -28,7 +28,7 @@ function trimmed({ text, from, to }: Selected): Selected {
 export const emphasis =
   (stars: 1 | 2, placeholder: string): Format =>
   (selected) => {
-    const { text, from, to } = trimmed(selected);
+    const { text, from, to } = trimSelection(selected);
     const inner = text.slice(from, to);
     const mark = "*".repeat(stars);
     const [before = "", after = ""] = [/\**$/.exec(text.slice(0, from))?.[0], /^\**/.exec(text.slice(to))?.[0]];
@@ -43,7 +43,7 @@ export const emphasis =
   };
 
 /** Separates a block from its neighbours by empty lines. */
-function paragraph({ text, from, to }: Selected, block: string): Replacement {
+function paragraph({ text, from, to }: TextSelection, block: string): Replacement {
   const gap = (newlines: string | undefined) => "\n".repeat(Math.max(0, 2 - (newlines?.length ?? 0)));
   const before = from === 0 ? "" : gap(/\n*$/.exec(text.slice(0, from))?.[0]);
   const after = gap(/^\n*/.exec(text.slice(to))?.[0]);
@@ -53,7 +53,7 @@ function paragraph({ text, from, to }: Selected, block: string): Replacement {
 const markers = { heading: /^#+ /, bullets: /^[-*+] /, numbers: /^\d+\. / };
 
 /** Turns the selected lines into headings or list items, or back into text. */
-export const lines =
+export const toggleLineMarkers =
   (kind: keyof typeof markers): Format =>
   ({ text, from, to }) => {
     const start = text.slice(0, from).lastIndexOf("\n") + 1;
@@ -74,18 +74,20 @@ export const lines =
   };
 
 /** Replaces only outside `{{ … }}`. */
-const inText = (text: string, pattern: RegExp, replace: (match: string) => string) =>
+const replaceOutsidePlaceholders = (text: string, pattern: RegExp, replace: (match: string) => string) =>
   text
     .split(/(\{\{.*?\}\})/)
     .map((part, index) => (index % 2 === 1 ? part : part.replace(pattern, replace)))
     .join("");
 
 /** A destination as people type it: `example.com/shop`, `ann@example.com`, or a whole URL. */
-function destination(typed: string): string {
+function normaliseDestination(typed: string): string {
   const url = typed.trim();
   const isComplete = /^(?:\{\{|[a-z][a-z\d+-]*:)/i.test(url);
   const scheme = isComplete ? "" : /^[^\s/]+@[^\s/]+$/.test(url) ? "mailto:" : "https://";
-  return scheme + inText(url, /[ ()<>]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+  return (
+    scheme + replaceOutsidePlaceholders(url, /[ ()<>]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+  );
 }
 
 export type LinkKind = "link" | "button" | "image";
@@ -93,20 +95,21 @@ export type LinkKind = "link" | "button" | "image";
 export const link =
   (kind: LinkKind, label: string, url: string): Format =>
   (selected) => {
-    const markdown = `[${inText(label.trim(), /[[\]]/g, (bracket) => `\\${bracket}`)}](${destination(url)})`;
+    const markdown = `[${replaceOutsidePlaceholders(label.trim(), /[[\]]/g, (bracket) => `\\${bracket}`)}](${normaliseDestination(url)})`;
     if (kind !== "link") return paragraph(selected, kind === "button" ? `${markdown}{.button}` : `!${markdown}`);
-    const { from, to } = trimmed(selected);
+    const { from, to } = trimSelection(selected);
     return { from, to, insert: markdown };
   };
 
-const attribute = (text: string) => inText(text, /["&<]/g, (char) => `&#${char.charCodeAt(0)};`);
+const escapeAttribute = (text: string) =>
+  replaceOutsidePlaceholders(text, /["&<]/g, (char) => `&#${char.charCodeAt(0)};`);
 
 export const htmlImage =
   (label: string, url: string): Format =>
   ({ from, to }) => ({
     from,
     to,
-    insert: `<img src="${attribute(destination(url))}" alt="${attribute(label.trim())}">`,
+    insert: `<img src="${escapeAttribute(normaliseDestination(url))}" alt="${escapeAttribute(label.trim())}">`,
   });
 
 /** Encloses the selection in a Liquid tag, and selects the example argument that the author replaces. */

@@ -1,25 +1,25 @@
 // Uploads a picture, or chooses one of the workspace's.
 import { useState } from "react";
-import { call, change, refreshAll, useRead } from "../../api";
+import { call, callWrite, refreshAll, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { Pictures } from "../../api/messaging/pictures";
 import { Button, ErrorBox, Notice, TextField, useWrite } from "../../components";
 import { slug } from "../../document/ids";
-import { Failed, fieldErrors, refusal } from "../../format/api-error";
+import { OperationError, fieldErrors, localRefusal } from "../../format/api-error";
 import { myName } from "../../format/me";
-import { decimal } from "../../format/numbers";
+import { formatDecimal } from "../../format/numbers";
 import style from "./templates.module.css";
 
 const SCHEME = "picture:";
 const EXTENSIONS: Record<string, string> = { "image/png": "png", "image/jpeg": "jpg", "image/gif": "gif" };
-const megabytes = (size: number) => `${decimal(size / 2 ** 20)} MB`;
+const megabytes = (size: number) => `${formatDecimal(size / 2 ** 20)} MB`;
 
 /** Uploads under a free name, because replacing a picture would change the emails that have it. */
 async function upload(workspace: string, file: File) {
   const { pictures, sizeLimit } = await call(Pictures.method.list, { workspace });
   if (file.size > sizeLimit)
-    throw new Failed(
-      refusal(
+    throw new OperationError(
+      localRefusal(
         `${file.name} is larger than ${megabytes(sizeLimit)}`,
         "Scale it down. A width of 1,200 pixels is enough for email.",
       ),
@@ -30,7 +30,7 @@ async function upload(workspace: string, file: File) {
   let name = `${stem}.${extension}`;
   for (let number = 2; taken.has(name); number += 1) name = `${stem}_${number}.${extension}`;
   const data = new Uint8Array(await file.arrayBuffer());
-  await change(Pictures.method.put, { workspace, name, data, actor: myName() }, 60_000);
+  await callWrite(Pictures.method.put, { workspace, name, data, actor: myName() }, 60_000);
   return name;
 }
 
@@ -55,7 +55,7 @@ export function PictureChooser({ workspace, url, choose }: PictureChooserProps) 
   const used = pictures.reduce((total, { size }) => total + size, 0);
   const { errors, rest } = fieldErrors(write.error, { file: "data" });
   const remove = async () => {
-    await change(Pictures.method.delete, { workspace, name: chosen, actor: myName() });
+    await callWrite(Pictures.method.delete, { workspace, name: chosen, actor: myName() });
     return "";
   };
   return (

@@ -2,27 +2,27 @@
 import { type MessageInitShape } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
 import { type Identifier, Link } from "../../routing";
-import { Button, Decision, Notice, Panel, Quiet, Shown, TextField, ErrorBox } from "../../components";
+import { Button, ConfirmDialog, Notice, Panel, MutedText, ReadResult, TextField, ErrorBox } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
-import { list } from "../../format/numbers";
-import { sentence } from "../../format/states";
-import { Failed, fieldErrors } from "../../format/api-error";
+import { formatList } from "../../format/numbers";
+import { toSentence } from "../../format/states";
+import { OperationError, fieldErrors } from "../../format/api-error";
 import {
   call,
-  change,
-  collect,
+  callWrite,
+  collectPages,
   ExecutionOrder,
   Executions,
   getCustomer,
-  identifierOf,
-  keyOf,
-  matching,
+  parseIdentifier,
+  queryKeyOf,
+  matchingIdentifier,
   refreshAll,
   toApiError,
-  useAnswer,
-  useFound,
-  useSettled,
+  useApiQuery,
+  useCustomerSearch,
+  useDebounced,
 } from "../../api";
 import {
   type PreviewTemplateRequestSchema,
@@ -55,12 +55,12 @@ function SendTest({
   const send = async () => {
     sessionStorage.setItem(lastRecipient, to.trim());
     try {
-      sent(await change(Templates.method.sendTest, { preview, to: to.trim() }, sendTimeout));
+      sent(await callWrite(Templates.method.sendTest, { preview, to: to.trim() }, sendTimeout));
       void refreshAll();
     } catch (error) {
       // Unlike other changes, a test email has no ID that would make repeating it harmless.
-      if (error instanceof Failed && error.apiError.unknown)
-        throw new Failed({
+      if (error instanceof OperationError && error.apiError.unknown)
+        throw new OperationError({
           ...error.apiError,
           advice: "The server didn't respond in time. Trying again may send a second test email.",
         });
@@ -68,7 +68,7 @@ function SendTest({
     }
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Send a test email"
       verb="Send test email"
       needs={to.trim() === "" ? ["a recipient"] : []}
@@ -88,11 +88,11 @@ function SendTest({
         Sends the preview, including unsaved changes, to this address only. Nothing is sent to the customer or added to
         their timeline.
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-const textOf = ({ name, value }: Identifier) => (name === "email" ? value : `${name}=${value}`);
+const formatIdentifier = ({ name, value }: Identifier) => (name === "email" ? value : `${name}=${value}`);
 
 /** The latest record of a journey that sends the template. */
 function useRecent(workspace: string, template: string) {
@@ -101,12 +101,12 @@ function useRecent(workspace: string, template: string) {
   const request = { workspace, filter, order: ExecutionOrder.STARTED, descending: true, partial: true, pageSize: 1 };
   // Pages are empty until the server has indexed the executions.
   const read = (signal?: AbortSignal) =>
-    collect(1, async (pageToken) => {
+    collectPages(1, async (pageToken) => {
       const page = await call(Executions.method.list, { ...request, pageToken }, signal);
       return { items: page.executions, next: page.nextPageToken };
     });
   const options = { when: journeys.length > 0, every: false } as const;
-  return useAnswer(keyOf(Executions.method.list, request), read, options).data?.items[0];
+  return useApiQuery(queryKeyOf(Executions.method.list, request), read, options).data?.items[0];
 }
 
 function CustomerField({
@@ -121,8 +121,8 @@ function CustomerField({
   set: (value: string) => void;
 }) {
   const list = useId();
-  const suggestions = (useFound(workspace, value).data?.customers ?? []).flatMap(
-    (found) => matching(found, value) ?? [],
+  const suggestions = (useCustomerSearch(workspace, value).data?.customers ?? []).flatMap(
+    (found) => matchingIdentifier(found, value) ?? [],
   );
   return (
     <>
@@ -136,7 +136,7 @@ function CustomerField({
         onChange={({ target }) => set(target.value)}
       />
       <datalist id={list}>
-        {[...new Set(suggestions.map(textOf))].map((text) => (
+        {[...new Set(suggestions.map(formatIdentifier))].map((text) => (
           <option key={text} value={text} />
         ))}
       </datalist>
@@ -145,7 +145,7 @@ function CustomerField({
 }
 
 /** A sample value as it was typed: JSON if it is valid JSON, and otherwise text. */
-function sampleOf(text: string): unknown {
+function parseSampleValue(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -170,20 +170,20 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
   const variables = [...new Set(text.match(/(?<=\bvars\.)[A-Za-z_]\w*/g))];
   if (/\{[{%][^}]*(?<!\|\s*)\bround\b/.test(text) && !variables.includes("round")) variables.push("round");
   const given = Object.entries(samples).filter(([name, value]) => variables.includes(name) && value.trim() !== "");
-  const vars = JSON.stringify(Object.fromEntries(given.map(([name, value]) => [name, sampleOf(value.trim())])));
+  const vars = JSON.stringify(Object.fromEntries(given.map(([name, value]) => [name, parseSampleValue(value.trim())])));
   const recent = useRecent(workspace, template);
-  const recentCustomer = recent?.customer && textOf(recent.customer);
+  const recentCustomer = recent?.customer && formatIdentifier(recent.customer);
   const journey = customer.trim() === recentCustomer ? recent?.journey : "";
   const current = JSON.stringify([text, customer.trim(), vars, journey]);
-  const settled = useSettled(current, 300);
-  const read = useAnswer(
+  const settled = useDebounced(current, 300);
+  const read = useApiQuery(
     ["preview", workspace, variant, settled],
     async (signal) => {
       const [text, who, vars, journey] = JSON.parse(settled) as [string, string, string, string];
       const request: Request = { workspace, name: template, language, text, vars };
       try {
         // The preview needs the primary identifier, and any of them may have been typed.
-        if (who !== "") request.customer = (await getCustomer(workspace, identifierOf(who), signal)).identifiers[0];
+        if (who !== "") request.customer = (await getCustomer(workspace, parseIdentifier(who), signal)).identifiers[0];
       } catch (error) {
         if (toApiError(error).passing) throw error;
       }
@@ -256,18 +256,18 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
           </Notice>
         )}
         {needsSamples && (
-          <Quiet>
+          <MutedText>
             Some values are placeholders. To send a test, {required.length === 0 && "enter samples or "}preview as a
             real customer.
             {required.length > 0 &&
-              ` Add a default for ${list(required)} if some customers have no value, or they will not get this email.`}
-          </Quiet>
+              ` Add a default for ${formatList(required)} if some customers have no value, or they will not get this email.`}
+          </MutedText>
         )}
         {error && !needsSamples && (
           <Notice tone="bad">
             <b>This email would fail to send.</b>{" "}
             {!explained &&
-              sentence(
+              toSentence(
                 !errors.text && data?.syntaxError ? withBodyLine(data.syntaxError, data.request.text ?? text) : error,
               )}
           </Notice>
@@ -277,14 +277,14 @@ export function Preview({ workspace, name: variant, text, explained }: PreviewPr
         )}
         {data?.warnings.map((warning) => (
           <Notice key={warning} tone="warn">
-            {sentence(warning)}
+            {toSentence(warning)}
           </Notice>
         ))}
         {rest && <ErrorBox error={rest} again={read.again} />}
         {!read.error && (
-          <Shown read={read} lines={8}>
+          <ReadResult read={read} lines={8}>
             {({ email }) => email && <EmailView email={needsSamples ? emailWithSamples(email) : email} />}
-          </Shown>
+          </ReadResult>
         )}
       </div>
       {testing && data && <SendTest preview={data.request} sent={setSent} close={() => setTesting(false)} />}

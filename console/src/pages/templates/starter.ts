@@ -35,7 +35,7 @@ function greeting(attributes: readonly string[]): string {
 }
 
 /** Text as one line that neither Markdown nor Liquid interprets. */
-const literal = (text: string) =>
+const escapeMarkup = (text: string) =>
   text
     .split("\n")
     .flatMap((line) => line.trim().replace(/,$/, "") || [])
@@ -43,7 +43,7 @@ const literal = (text: string) =>
     .replaceAll(/[\\`*_~[\]<>{}%]|&(?=\S)|^[#+-]|(?<=^\d+)[.)]/g, "\\$&");
 
 const footer = ({ name = "", address = "" } = {}) =>
-  `${literal(`${name}\n${address}`)}\n[Unsubscribe](unsubscribe:)`.trim();
+  `${escapeMarkup(`${name}\n${address}`)}\n[Unsubscribe](unsubscribe:)`.trim();
 
 /** A new template has its own footer, unless its layout has an unsubscribe link. */
 export const newTemplate = ({ attributes, company, layout }: Starter): Draft => ({
@@ -55,6 +55,6 @@ export const newTemplate = ({ attributes, company, layout }: Starter): Draft => 
 
 export const newLayout = ({ company }: Starter): Draft => ({
   colour: DEFAULT_COLOUR,
-  body: joinLayout(company?.name ? `# ${literal(company.name)}` : "", footer(company)),
+  body: joinLayout(company?.name ? `# ${escapeMarkup(company.name)}` : "", footer(company)),
   revision: 0n,
 });

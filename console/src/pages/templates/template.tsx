@@ -1,31 +1,40 @@
 // The editor of a template or layout.
 import { useId, useState } from "react";
 import { createPortal } from "react-dom";
-import { go, Link, type WorkspaceRoute } from "../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../routing";
 import {
   announce,
   Button,
-  Decision,
+  ConfirmDialog,
   Dialog,
   Icon,
   Menu,
   Notice,
   Page,
   Panel,
-  Quiet,
-  Shown,
+  MutedText,
+  ReadResult,
   Time,
   ErrorBox,
-  useWho,
+  useActorFields,
   useWrite,
 } from "../../components";
-import { sentence, titleOf } from "../../format/states";
-import { Failed, fieldErrors, refusal } from "../../format/api-error";
-import { change, keyOf, queries, refreshAll, useAnswer, useRead } from "../../api";
+import { toSentence, titleOf } from "../../format/states";
+import { OperationError, fieldErrors, localRefusal } from "../../format/api-error";
+import { callWrite, queryKeyOf, queryClient, refreshAll, useApiQuery, useRead } from "../../api";
 import { Part, type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";
 import { UsedBy, useSenders } from "./card";
-import { type Parts, isLayout, loadDraft, partsOf, textOf, storeDraft, useDraft, withBodyLine } from "./draft";
+import {
+  type TemplateParts,
+  isLayout,
+  loadDraft,
+  parseTemplate,
+  printTemplate,
+  storeDraft,
+  useDraft,
+  withBodyLine,
+} from "./draft";
 import { Duplicate } from "./duplicate";
 import { LayoutFields, TemplateFields } from "./fields";
 import { History } from "./history";
@@ -36,10 +45,10 @@ import { newTemplate, readStarter, type Starter } from "./starter";
 import style from "./templates.module.css";
 import { UseInJourney } from "./use-in-journey";
 
-function Delete({ workspace, saved, close }: { workspace: string; saved: Template; close: () => void }) {
+function DeleteDialog({ workspace, saved, close }: { workspace: string; saved: Template; close: () => void }) {
   const { name } = saved;
   const kind = saved.language ? "language" : saved.isLayout ? "layout" : "template";
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const senders = useSenders(workspace, saved);
   if (senders.length > 0) {
     return (
@@ -55,7 +64,7 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
     );
   }
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${templateTitle(name)}`}
       verb={`Delete ${kind}`}
       danger
@@ -63,10 +72,10 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
       close={close}
       act={async () => {
         // The server first searches every customer for emails that are waiting for this template.
-        await change(Templates.method.delete, { workspace, name, actor: who.actor() }, 60_000);
+        await callWrite(Templates.method.delete, { workspace, name, actor: who.actor() }, 60_000);
         void refreshAll();
         storeDraft(workspace, name, undefined);
-        go(saved.language ? { page: "template", name: splitName(name)[0] } : { page: "templates" });
+        navigate(saved.language ? { page: "template", name: splitName(name)[0] } : { page: "templates" });
       }}
       done={`Deleted ${kind} ${name}`}
     >
@@ -79,12 +88,12 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
         Its history is deleted too.
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 /** Somebody else saved a new version while this one was being edited. */
-function Newer({ theirs, take, replace }: { theirs: Template; take: () => void; replace: () => void }) {
+function NewerVersionNotice({ theirs, take, replace }: { theirs: Template; take: () => void; replace: () => void }) {
   return (
     <div className={style.newer} role="alert">
       <p>
@@ -119,25 +128,33 @@ interface EditorProps {
 
 function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
   const form = useId();
-  const who = useWho({ why: false });
+  const who = useActorFields({ why: false });
   const [draft, keep] = useDraft(workspace, name);
-  const begun = { ...partsOf(saved?.text ?? ""), revision: saved?.revision ?? 0n };
+  const begun = { ...parseTemplate(saved?.text ?? ""), revision: saved?.revision ?? 0n };
   const shown = draft ?? (saved ? begun : newTemplate(starter));
   const kind = isLayout(shown) ? "layout" : "template";
   const Fields = isLayout(shown) ? LayoutFields : TemplateFields;
-  const changed = saved ? textOf(shown) !== textOf(begun) : true;
+  const changed = saved ? printTemplate(shown) !== printTemplate(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
-  const edit = (part: Partial<Parts>) => {
+  const edit = (part: Partial<TemplateParts>) => {
     save.reset();
     const next = { ...shown, ...part };
-    const same = Object.entries(next).every(([key, value]) => (value ?? "") === (begun[key as keyof Parts] ?? ""));
+    const same = Object.entries(next).every(
+      ([key, value]) => (value ?? "") === (begun[key as keyof TemplateParts] ?? ""),
+    );
     keep(saved && same ? undefined : next);
   };
   const save = useWrite(async () => {
-    const request = { workspace, name, text: textOf(shown), expectedRevision: shown.revision, actor: who.actor() };
-    const response = await change(Templates.method.put, request);
+    const request = {
+      workspace,
+      name,
+      text: printTemplate(shown),
+      expectedRevision: shown.revision,
+      actor: who.actor(),
+    };
+    const response = await callWrite(Templates.method.put, request);
     const templates = response.template ? [{ ...response.template, usedBy: saved?.usedBy ?? [] }] : [];
-    queries.setQueryData(keyOf(Templates.method.list, { workspace, name, usage: true }), { templates });
+    queryClient.setQueryData(queryKeyOf(Templates.method.list, { workspace, name, usage: true }), { templates });
     if (response.saved) {
       keep(undefined);
       void refreshAll();
@@ -146,13 +163,15 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
     } else if (!response.template) {
       // The template was deleted. Revision 0 makes the next save recreate it.
       keep({ ...shown, revision: 0n });
-      throw new Failed(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
+      throw new OperationError(
+        localRefusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."),
+      );
     }
   });
   const { busy, error } = save;
   const { errors, rest } = fieldErrors(error, { body: "text" });
   // A preview of the refused text says where the mistake is.
-  const text = textOf(shown);
+  const text = printTemplate(shown);
   const located = useRead(
     Templates.method.preview,
     { workspace, name, text },
@@ -164,7 +183,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
       ? undefined
       : {
           part: mistake?.part ?? Part.UNSPECIFIED,
-          message: mistake ? sentence(withBodyLine(mistake, text)) : errors.body,
+          message: mistake ? toSentence(withBodyLine(mistake, text)) : errors.body,
         };
   const lacksSubject = shown.subject?.trim() === "";
   const lacksAddress = !saved && !shown.layout && !splitName(name)[1] && !starter.company?.address;
@@ -178,19 +197,19 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
           onSubmit={(event) => (maySave ? save.submit(event) : event.preventDefault())}
         >
           {newer && (
-            <Newer
+            <NewerVersionNotice
               theirs={newer}
               take={() => keep(undefined)}
               replace={() => keep({ ...shown, revision: newer.revision })}
             />
           )}
-          {saved?.outdated && <Notice tone="warn">{sentence(saved.warnings[0] ?? "")}</Notice>}
+          {saved?.outdated && <Notice tone="warn">{toSentence(saved.warnings[0] ?? "")}</Notice>}
           {saved?.journeyWarnings.map((warning) => (
             <Notice key={warning} tone="warn">
-              {sentence(warning)}
+              {toSentence(warning)}
             </Notice>
           ))}
-          {maySave ? who.fields : <Quiet>You can try changes in the preview, but you can’t save them.</Quiet>}
+          {maySave ? who.fields : <MutedText>You can try changes in the preview, but you can’t save them.</MutedText>}
           {rest && <ErrorBox error={rest} />}
           {lacksAddress && (
             <Notice tone="warn">
@@ -202,7 +221,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
           {bar &&
             createPortal(
               <>
-                {changed && <Quiet>{lacksSubject ? "Enter a subject to save" : "Unsaved changes"}</Quiet>}
+                {changed && <MutedText>{lacksSubject ? "Enter a subject to save" : "Unsaved changes"}</MutedText>}
                 {draft && changed && saved && !newer && (
                   <Button onClick={() => keep(undefined)}>Discard changes</Button>
                 )}
@@ -210,7 +229,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
                   <Button
                     onClick={() => {
                       keep(undefined);
-                      go({ page: "template", name: splitName(name)[0] });
+                      navigate({ page: "template", name: splitName(name)[0] });
                     }}
                   >
                     Discard language
@@ -234,7 +253,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
         name={name}
         explained={errors.body !== undefined}
         workspace={workspace}
-        text={textOf(lacksSubject ? { ...shown, subject: "(no subject)" } : shown)}
+        text={printTemplate(lacksSubject ? { ...shown, subject: "(no subject)" } : shown)}
       />
     </div>
   );
@@ -253,7 +272,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
     storeDraft(workspace, name, undefined);
     setRestores(restores + 1);
   };
-  const starter = useAnswer(["template starter", workspace], (signal) => readStarter(workspace, signal), {
+  const starter = useApiQuery(["template starter", workspace], (signal) => readStarter(workspace, signal), {
     every: false,
   });
   const [bar, setBar] = useState<HTMLElement | null>(null);
@@ -303,9 +322,9 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
         <LanguageTabs workspace={workspace} name={name} />
         <div ref={setBar} className={style.buttons} />
       </div>
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {() => (
-          <Shown read={starter} lines={8}>
+          <ReadResult read={starter} lines={8}>
             {(found) => (
               <Editor
                 key={`${workspace}/${name}/${restores}`}
@@ -316,15 +335,15 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
                 bar={bar}
               />
             )}
-          </Shown>
+          </ReadResult>
         )}
-      </Shown>
+      </ReadResult>
       {duplicating && <Duplicate workspace={workspace} name={base} close={() => setDuplicating(false)} />}
       {browsing && saved && (
         <History workspace={workspace} saved={saved} restored={restored} close={() => setBrowsing(false)} />
       )}
       {using && <UseInJourney workspace={workspace} name={base} close={() => setUsing(false)} />}
-      {deleting && saved && <Delete workspace={workspace} saved={saved} close={() => setDeleting(false)} />}
+      {deleting && saved && <DeleteDialog workspace={workspace} saved={saved} close={() => setDeleting(false)} />}
     </Page>
   );
 }

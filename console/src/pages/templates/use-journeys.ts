@@ -3,14 +3,14 @@ import { allActionPaths } from "../../document/actions";
 import type { Value } from "../../document/nodes";
 import { isMap, textOf, valueAt } from "../../document/values";
 import { journeyTitle } from "../../format/states";
-import { Journeys, call, useAnswer } from "../../api";
+import { Journeys, call, useApiQuery } from "../../api";
 
 /** Each journey takes a call, so only this many are read. */
-const MOST_JOURNEYS = 50;
+const MAX_JOURNEYS = 50;
 
 async function readJourneys(workspace: string, signal: AbortSignal) {
   const { journeys } = await call(Journeys.method.list, { workspace }, signal);
-  const all = journeys.slice(0, MOST_JOURNEYS).map(async (journey) => {
+  const all = journeys.slice(0, MAX_JOURNEYS).map(async (journey) => {
     const { values } = await call(Journeys.method.get, { workspace, journey: journey.name, values: true }, signal);
     const root = JSON.parse(values || "null") as Value;
     const variables = valueAt(root, ["variables"]);
@@ -25,5 +25,5 @@ async function readJourneys(workspace: string, signal: AbortSignal) {
 }
 
 export const useJourneys = (workspace: string) =>
-  useAnswer(["journeys of templates", workspace], (signal) => readJourneys(workspace, signal), { every: false }).data ??
-  [];
+  useApiQuery(["journeys of templates", workspace], (signal) => readJourneys(workspace, signal), { every: false })
+    .data ?? [];

@@ -9,7 +9,7 @@ import { withSamples } from "../../../document/samples";
 import { SEND_SMS } from "../../../document/sms";
 import { actionIcons } from "../../../components/drawing";
 import { renameResult } from "../awaited";
-import { append, put, together } from "../edits";
+import { append, setOrRemove, combineEdits } from "../edits";
 import { newAction } from "../gestures";
 import { changeRecordKind, isRecordKind, type RecordKind, recordKeys } from "../record-kinds";
 import { useForm, useValue } from "./context";
@@ -17,12 +17,12 @@ import { PlainMessage, Recipient } from "./email-fields";
 import {
   Chips,
   Field,
-  Flag,
-  Messages,
-  More,
-  Personalised,
-  Pick,
-  Text,
+  CheckboxField,
+  ProblemMessages,
+  AdvancedFields,
+  PersonalisedText,
+  DropdownField,
+  TextValueField,
   checkId,
   checkSignal,
   useProblemsAt,
@@ -31,22 +31,22 @@ import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { Item, Section } from "./list";
 import { OperationFields, operationTitle, useOperations } from "./operation";
-import { Pairs } from "./pairs";
+import { KeyValueFields } from "./pairs";
 import { SmsFields, newSms, sendsSms } from "./sms";
-import { Topic } from "./topic";
-import { Duration } from "./wait";
+import { TopicField } from "./topic";
+import { DurationField } from "./wait";
 
 /** The path of an action's map, such as `stages[0].enter[1].email`. */
-interface Body {
+interface ActionBodyProps {
   path: Path;
 }
 
-const PERSONALISE = 'Insert values with {{ customer.name | default: "there" }}.';
+const PERSONALISE_HINT = 'Insert values with {{ customer.name | default: "there" }}.';
 
-function Endpoint({ path }: Body) {
+function EndpointField({ path }: ActionBodyProps) {
   const { endpoints } = useForm().known;
   return (
-    <Pick
+    <DropdownField
       path={[...path, "to"]}
       label="Endpoint"
       options={endpoints.map((name) => [name, name])}
@@ -59,7 +59,7 @@ function Endpoint({ path }: Body) {
   );
 }
 
-function Delivery({ path }: Body) {
+function DeliveryFields({ path }: ActionBodyProps) {
   const [required] = useValue([...path, "required"]);
   return (
     <>
@@ -69,13 +69,13 @@ function Delivery({ path }: Body) {
           {path.at(-1) === "call" ? "worker" : "endpoint, or the operation sends a message"}.
         </p>
       )}
-      {path.at(-1) !== "email" && <Topic path={path} />}
-      <Flag
+      {path.at(-1) !== "email" && <TopicField path={path} />}
+      <CheckboxField
         path={[...path, "required"]}
         label="Transactional"
         hint="Sent despite unsubscribes, frequency caps, quiet hours and exits."
       />
-      <Flag
+      <CheckboxField
         path={[...path, "only_in_stage"]}
         label="Cancel if the customer leaves the stage first"
         fallback={(path.includes("repeat") || path.includes("remind")) && required !== true}
@@ -84,14 +84,14 @@ function Delivery({ path }: Body) {
   );
 }
 
-function Result({ path, kind }: Body & { kind: ActionKind }) {
+function ResultFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const { value, act } = useForm();
   const [awaited] = useValue([...path, "await"]);
   const name = awaited === true ? kind : textOf(awaited);
   const result = ["email", "signal", "log"].includes(kind) ? "" : ` and action.${name}.result`;
   return (
     <>
-      <Flag path={[...path, "await"]} label="Use the result in conditions" on={freeResultName(value, kind)} />
+      <CheckboxField path={[...path, "await"]} label="Use the result in conditions" on={freeResultName(value, kind)} />
       {awaited !== undefined && awaited !== false && (
         <div className={style.inset}>
           <Field
@@ -119,9 +119,9 @@ function Result({ path, kind }: Body & { kind: ActionKind }) {
   );
 }
 
-const content = ["subject", "text", "html"];
+const contentKeys = ["subject", "text", "html"];
 
-function Email({ path }: Body) {
+function EmailFields({ path }: ActionBodyProps) {
   const { known, act } = useForm();
   const [body] = useValue(path);
   const key = (name: string) => [...path, name];
@@ -130,16 +130,19 @@ function Email({ path }: Body) {
   const subject = known.templates.find(({ name }) => name === template)?.subject;
   const shows = (name: string) => template === "" || has(name);
   const chooseTemplate = (name: string) => {
-    const dropped = (name === "" ? ["with"] : content).filter(has);
+    const dropped = (name === "" ? ["with"] : contentKeys).filter(has);
     act((text) => ({
-      ...together(put(key("template"), name || undefined), ...dropped.map((other) => put(key(other), undefined)))(text),
+      ...combineEdits(
+        setOrRemove(key("template"), name || undefined),
+        ...dropped.map((other) => setOrRemove(key(other), undefined)),
+      )(text),
       ...(name !== "" && dropped.length > 0 && { notice: "The template replaces your message. Press Ctrl Z to undo." }),
     }));
   };
   return (
     <>
       <Recipient path={path} />
-      <Pick
+      <DropdownField
         path={key("template")}
         label="Template"
         options={[
@@ -157,23 +160,23 @@ function Email({ path }: Body) {
           )
         }
       />
-      {shows("subject") && <Personalised path={key("subject")} label="Subject" spellCheck />}
+      {shows("subject") && <PersonalisedText path={key("subject")} label="Subject" spellCheck />}
       {shows("text") && <PlainMessage path={path} />}
-      <Topic path={path} />
-      <More path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "await"]}>
-        {shows("html") && <Text code path={key("html")} label="HTML version" rows={4} />}
+      <TopicField path={path} />
+      <AdvancedFields path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "await"]}>
+        {shows("html") && <TextValueField code path={key("html")} label="HTML version" rows={4} />}
         {(template !== "" || has("with")) && (
-          <Pairs
+          <KeyValueFields
             path={key("with")}
             label="Template values"
             noun="value"
             hint="The template reads them as {{ vars.name }}."
           />
         )}
-        <Text path={key("reply_to")} label="Reply to" />
-        <Delivery path={path} />
-        <Result path={path} kind="email" />
-      </More>
+        <TextValueField path={key("reply_to")} label="Reply to" />
+        <DeliveryFields path={path} />
+        <ResultFields path={path} kind="email" />
+      </AdvancedFields>
     </>
   );
 }
@@ -197,122 +200,137 @@ function RecordKindField({ action, kind }: { action: Path; kind: RecordKind }) {
   );
 }
 
-function RecordFields({ path, kind }: Body & { kind: RecordKind }) {
+function RecordFields({ path, kind }: ActionBodyProps & { kind: RecordKind }) {
   const key = (name: string) => [...path, name];
   const own = recordKeys[kind];
   if (useOperations(path).length > 0)
     return (
       <>
-        <Endpoint path={path} />
+        <EndpointField path={path} />
         <OperationFields path={path} kind={kind} />
-        <Result path={path} kind={kind} />
+        <ResultFields path={path} kind={kind} />
       </>
     );
   return (
     <>
-      <Endpoint path={path} />
-      <Text path={key("record")} label="Record type" placeholder="Lead, contact, deal…" />
-      {own.includes("id") && <Text path={key("id")} label="Record ID" hint="For example {{ customer.id }}." />}
-      {own.includes("into") && <Text path={key("into")} label="Convert into" />}
-      {own.includes("fields") && <Pairs path={key("fields")} label="Fields" hint={PERSONALISE} />}
+      <EndpointField path={path} />
+      <TextValueField path={key("record")} label="Record type" placeholder="Lead, contact, deal…" />
+      {own.includes("id") && (
+        <TextValueField path={key("id")} label="Record ID" hint="For example {{ customer.id }}." />
+      )}
+      {own.includes("into") && <TextValueField path={key("into")} label="Convert into" />}
+      {own.includes("fields") && <KeyValueFields path={key("fields")} label="Fields" hint={PERSONALISE_HINT} />}
       {kind === "tag" && <Chips path={key("add")} label="Tags to add" />}
       {kind === "tag" && <Chips path={key("remove")} label="Tags to remove" />}
-      <Pairs path={path} label="Other data" noun="value" except={["to", "record", "await", ...own]} />
-      <Result path={path} kind={kind} />
+      <KeyValueFields path={path} label="Other data" noun="value" except={["to", "record", "await", ...own]} />
+      <ResultFields path={path} kind={kind} />
     </>
   );
 }
 
-function Webhook({ path }: Body) {
+function WebhookFields({ path }: ActionBodyProps) {
   const operations = useOperations(path);
   const hasOperations = operations.length > 0;
   const [operation] = useValue([...path, "operation"]);
   if (operation === SEND_SMS && (!hasOperations || operations.some(sendsSms)))
     return (
       <SmsFields path={path}>
-        <Delivery path={path} />
-        <Result path={path} kind="webhook" />
+        <DeliveryFields path={path} />
+        <ResultFields path={path} kind="webhook" />
       </SmsFields>
     );
   return (
     <>
-      <Endpoint path={path} />
+      <EndpointField path={path} />
       {hasOperations ? (
         <OperationFields path={path} kind="webhook" />
       ) : (
-        <Pairs path={[...path, "body"]} label="Body" hint={PERSONALISE} />
+        <KeyValueFields path={[...path, "body"]} label="Body" hint={PERSONALISE_HINT} />
       )}
-      <More path={path} keys={["topic", "required", "only_in_stage", "await", ...(hasOperations ? [] : ["operation"])]}>
+      <AdvancedFields
+        path={path}
+        keys={["topic", "required", "only_in_stage", "await", ...(hasOperations ? [] : ["operation"])]}
+      >
         {!hasOperations && (
-          <Text code path={[...path, "operation"]} label="Operation" hint="For an endpoint that defines operations." />
+          <TextValueField
+            code
+            path={[...path, "operation"]}
+            label="Operation"
+            hint="For an endpoint that defines operations."
+          />
         )}
-        <Delivery path={path} />
-        <Result path={path} kind="webhook" />
-      </More>
+        <DeliveryFields path={path} />
+        <ResultFields path={path} kind="webhook" />
+      </AdvancedFields>
     </>
   );
 }
 
-function Queue({ path }: Body) {
+function QueueField({ path }: ActionBodyProps) {
   const [owner] = useValue(["owner"]);
   const placeholder = owner === undefined ? "The team that does the task" : "None: assign it to the owner";
-  return <Text path={[...path, "to"]} label="Queue" placeholder={placeholder} />;
+  return <TextValueField path={[...path, "to"]} label="Queue" placeholder={placeholder} />;
 }
 
-const forms: Record<ActionKind, (body: Body) => ReactNode> = {
-  email: Email,
+const forms: Record<ActionKind, (body: ActionBodyProps) => ReactNode> = {
+  email: EmailFields,
   task: ({ path }) => (
     <>
-      <Personalised path={[...path, "title"]} label="Title" spellCheck />
-      <Queue path={path} />
-      <Duration path={[...path, "due"]} label="Due in" />
+      <PersonalisedText path={[...path, "title"]} label="Title" spellCheck />
+      <QueueField path={path} />
+      <DurationField path={[...path, "due"]} label="Due in" />
       <Chips
         path={[...path, "outcomes"]}
         label="Outcomes"
         placeholder="won, lost…"
         hint="Whoever completes the task chooses one."
       />
-      <Flag path={[...path, "cancel_on_leave"]} label="Cancel when the customer leaves the stage" />
-      <Pairs
+      <CheckboxField path={[...path, "cancel_on_leave"]} label="Cancel when the customer leaves the stage" />
+      <KeyValueFields
         path={path}
         label="Details"
         noun="detail"
         except={["title", "to", "due", "outcomes", "cancel_on_leave", "await"]}
       />
-      <Result path={path} kind="task" />
+      <ResultFields path={path} kind="task" />
     </>
   ),
-  webhook: Webhook,
+  webhook: WebhookFields,
   signal: ({ path }) => (
     <>
-      <Text
+      <TextValueField
         code
         path={[...path, "type"]}
         label="Signal"
         validate={(type) => (type.includes("{{") ? undefined : checkSignal(type))}
       />
-      <Pairs path={[...path, "data"]} label="Properties" noun="property" />
-      <Pairs path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
-      <More path={path} keys={["to", "await"]}>
-        <Text
+      <KeyValueFields path={[...path, "data"]} label="Properties" noun="property" />
+      <KeyValueFields path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
+      <AdvancedFields path={path} keys={["to", "await"]}>
+        <TextValueField
           code
           path={[...path, "to"]}
           label="Send to"
           placeholder="The same customer"
           hint="For another customer: email={{ vars.agent }}"
         />
-        <Result path={path} kind="signal" />
-      </More>
+        <ResultFields path={path} kind="signal" />
+      </AdvancedFields>
     </>
   ),
   call: ({ path }) => (
     <>
-      <Text code path={[...path, "to"]} label="Worker name" />
-      <Pairs path={path} label="Data" hint={PERSONALISE} except={["to", "required", "only_in_stage", "await"]} />
-      <Result path={path} kind="call" />
-      <More path={path} keys={["required", "only_in_stage"]}>
-        <Delivery path={path} />
-      </More>
+      <TextValueField code path={[...path, "to"]} label="Worker name" />
+      <KeyValueFields
+        path={path}
+        label="Data"
+        hint={PERSONALISE_HINT}
+        except={["to", "required", "only_in_stage", "await"]}
+      />
+      <ResultFields path={path} kind="call" />
+      <AdvancedFields path={path} keys={["required", "only_in_stage"]}>
+        <DeliveryFields path={path} />
+      </AdvancedFields>
     </>
   ),
   update: ({ path }) => <RecordFields path={path} kind="update" />,
@@ -321,22 +339,23 @@ const forms: Record<ActionKind, (body: Body) => ReactNode> = {
   tag: ({ path }) => <RecordFields path={path} kind="tag" />,
   log: ({ path }) => (
     <>
-      <Personalised path={[...path, "text"]} label="Message" />
-      <Pairs path={path} label="Other data" noun="value" except={["text", "await"]} />
-      <Result path={path} kind="log" />
+      <PersonalisedText path={[...path, "text"]} label="Message" />
+      <KeyValueFields path={path} label="Other data" noun="value" except={["text", "await"]} />
+      <ResultFields path={path} kind="log" />
     </>
   ),
 };
 
-function ActionFields({ path, kind }: Body & { kind: ActionKind }) {
+function ActionFields({ path, kind }: ActionBodyProps & { kind: ActionKind }) {
   const [body] = useValue(path);
   const problems = useProblemsAt(path, false);
   // The short form, as in `log: "a message"`.
-  if (body !== undefined && !isMap(body)) return <Text keep path={path} label="Message" hint={PERSONALISE} />;
+  if (body !== undefined && !isMap(body))
+    return <TextValueField keep path={path} label="Message" hint={PERSONALISE_HINT} />;
   const Fields = forms[kind];
   return (
     <>
-      <Messages problems={problems} />
+      <ProblemMessages problems={problems} />
       <Fields path={path} />
     </>
   );

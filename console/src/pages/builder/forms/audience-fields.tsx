@@ -10,13 +10,13 @@ import { ConditionRows, type RowsProps } from "../../../components/conditions/ro
 import { type Path, type Value, textOf, textsOf, valueAt } from "../../../document";
 import { proposePerDay } from "../../../document/ceilings";
 import type { FieldType } from "../../../document/field-types";
-import { number } from "../../../format/numbers";
-import { put, together } from "../edits";
+import { formatNumber } from "../../../format/numbers";
+import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Chips, Count, Field, Pick, Text, Zone, checkId } from "./fields";
+import { Chips, CountField, Field, DropdownField, TextValueField, ZoneField, checkId } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
-import { Offset } from "./offset";
+import { OffsetField } from "./offset";
 import { signalsAt, useFields } from "./use-fields";
 
 const variableTypes: Partial<Record<string, FieldType>> = {
@@ -99,14 +99,19 @@ function useSetWithLimit(entry: Path, proposed: number | undefined) {
   const path = [...entry, "per_day"];
   const [limit] = useValue(path);
   return (key: Path, value: Value | undefined, next: number) =>
-    act(together(put(key, value), ...(limit === undefined || limit === proposed ? [put(path, next)] : [])));
+    act(
+      combineEdits(
+        setOrRemove(key, value),
+        ...(limit === undefined || limit === proposed ? [setOrRemove(path, next)] : []),
+      ),
+    );
 }
 
-function PerDay({ entry, proposed }: { entry: Path; proposed: number | undefined }) {
+function DailyLimitField({ entry, proposed }: { entry: Path; proposed: number | undefined }) {
   const path = [...entry, "per_day"];
   const [limit, setLimit] = useValue(path);
   return (
-    <Count
+    <CountField
       path={path}
       label="Maximum entries per day"
       hint={
@@ -114,7 +119,7 @@ function PerDay({ entry, proposed }: { entry: Path; proposed: number | undefined
           Keeps a faulty import from messaging everyone. Customers over the limit are refused, and you get an alert.{" "}
           {proposed !== undefined && limit !== proposed && (
             <Button small look="quiet" onClick={() => setLimit(proposed)}>
-              Use the suggested {number(proposed)}
+              Use the suggested {formatNumber(proposed)}
             </Button>
           )}
         </>
@@ -145,7 +150,7 @@ export function AudienceEntry({ path }: { path: Path }) {
           the audience’s page.
         </p>
       )}
-      <PerDay entry={entry} proposed={proposed} />
+      <DailyLimitField entry={entry} proposed={proposed} />
     </>
   );
 }
@@ -168,7 +173,7 @@ export function DateEntry({ path }: { path: Path }) {
   const set = useSetWithLimit(path, proposed);
   return (
     <>
-      <Text
+      <TextValueField
         code
         whole
         path={key("date")}
@@ -178,7 +183,7 @@ export function DateEntry({ path }: { path: Path }) {
         hint="Only future dates count. Customers without a date never enter."
         commit={(text) => set(key("date"), /^\w+$/.test(text) ? `customer.${text}` : text, proposed)}
       />
-      <Pick
+      <DropdownField
         path={key("every")}
         label="Repeat"
         options={[
@@ -188,17 +193,17 @@ export function DateEntry({ path }: { path: Path }) {
         ]}
         choose={(next) => set(key("every"), next || undefined, proposalFor(next))}
       />
-      <Offset path={key("offset")} />
+      <OffsetField path={key("offset")} />
       <div className={style.pair}>
-        <Text path={key("at")} label="Time of day" type="time" />
-        <Zone
+        <TextValueField path={key("at")} label="Time of day" type="time" />
+        <ZoneField
           path={key("zone")}
           label="Date’s time zone"
           placeholder="Same as journey"
           fields={["customer.time_zone"]}
         />
       </div>
-      <PerDay entry={path} proposed={date === "" ? undefined : proposed} />
+      <DailyLimitField entry={path} proposed={date === "" ? undefined : proposed} />
     </>
   );
 }

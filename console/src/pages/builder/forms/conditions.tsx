@@ -5,7 +5,7 @@ import { blankRow, printCondition } from "../../../document/condition-edit";
 import { Button } from "../../../components";
 import type { Subject } from "../../../components/conditions/rows";
 import { useValue } from "./context";
-import { type FieldProps, Messages, useProblemsAt } from "./fields";
+import { type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { Input } from "./input";
 import { Rows } from "./on-demand";
@@ -47,13 +47,21 @@ export function Conditions({ path, label, hint, subject, required, commit }: Con
       ) : (
         <Rows path={path} timeless={required} subject={subject} source={source} change={write} />
       )}
-      <Messages problems={problems} />
+      <ProblemMessages problems={problems} />
     </div>
   );
 }
 
 /** The `where` and `when` conditions of a transition, entry trigger or exit rule. */
-export function Tests({ path, signal, required }: { path: FieldProps["path"]; signal: boolean; required?: boolean }) {
+export function TriggerConditions({
+  path,
+  signal,
+  required,
+}: {
+  path: FieldProps["path"];
+  signal: boolean;
+  required?: boolean;
+}) {
   const [where] = useValue([...path, "where"]);
   return (
     <>

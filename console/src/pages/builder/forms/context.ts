@@ -1,15 +1,15 @@
 import { createContext, use } from "react";
 import { type Journey, type Path, type Value, valueAt } from "../../../document";
-import type { Chosen } from "../../../components/drawing";
-import { type Edit, put } from "../edits";
-import type { Known } from "../use-known";
+import type { DiagramSelection } from "../../../components/drawing";
+import { type Edit, setOrRemove } from "../edits";
+import type { WorkspaceVocabulary } from "../use-known";
 import type { Problem } from "../use-problems";
 
 /** What every form needs. Forms hold no values of their own: they read `value` and edit the text through `act`. */
 export interface Form {
   journey: Journey;
   value: Value;
-  known: Known;
+  known: WorkspaceVocabulary;
   /** The IDs of other journeys; undefined once this one is published and its ID is fixed. */
   takenIds: readonly string[] | undefined;
   publishedStages: readonly string[];
@@ -19,7 +19,7 @@ export interface Form {
   open: (path: Path) => void;
   /** `join` merges the edit with the previous undo step. */
   act: (edit: Edit, join?: boolean) => void;
-  select: (chosen: Chosen | undefined) => void;
+  select: (chosen: DiagramSelection | undefined) => void;
   showProblem: (problem: Problem) => void;
 }
 
@@ -34,5 +34,5 @@ export function useForm(): Form {
 /** The value at a path and its setter. Setting undefined removes the key. */
 export function useValue(path: Path): [Value | undefined, (value: Value | undefined, join?: boolean) => void] {
   const { value, act } = useForm();
-  return [valueAt(value, path), (next, join) => act(put(path, next), join)];
+  return [valueAt(value, path), (next, join) => act(setOrRemove(path, next), join)];
 }

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { type Path, textOf } from "../../../document";
 import { useValue } from "./context";
-import { Expression, Pick, Text } from "./fields";
+import { ExpressionField, DropdownField, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 import { WaitZone, Weekdays } from "./local-time";
@@ -39,7 +39,7 @@ export default function DateTrigger({ transition }: { transition: Path }) {
   return (
     <>
       {type === "date" ? (
-        <Text
+        <TextValueField
           keep
           type="datetime-local"
           path={path}
@@ -48,7 +48,7 @@ export default function DateTrigger({ transition }: { transition: Path }) {
           hint={!hasOwnZone && `In the journey’s time zone, ${zone}.`}
         />
       ) : (
-        <Expression
+        <ExpressionField
           keep
           path={path}
           label="Date field"
@@ -59,7 +59,7 @@ export default function DateTrigger({ transition }: { transition: Path }) {
       )}
       <Weekdays path={[...transition, "weekdays"]} />
       <WaitZone path={[...transition, "zone"]} />
-      <Pick
+      <DropdownField
         path={ifPast}
         label="If the date has already passed"
         fallback="fire"

@@ -1,18 +1,18 @@
 // The parts of the email form that decide who gets a message and whether it ends with an unsubscribe link.
 import { type Path, textOf, valueAt } from "../../../document";
-import { Check } from "../../../components";
-import { put, together } from "../edits";
+import { Checkbox } from "../../../components";
+import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Field, Personalised, Text } from "./fields";
+import { Field, PersonalisedText, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 
 const CUSTOMER_ADDRESS = "{{ customer.email }}";
-const LINK = "(unsubscribe:)";
-const FOOTER = `\n\nUnsubscribe ${LINK}`;
+const UNSUBSCRIBE_LINK = "(unsubscribe:)";
+const FOOTER = `\n\nUnsubscribe ${UNSUBSCRIBE_LINK}`;
 
 const withoutFooter = (text: string) => (text.endsWith(FOOTER) ? text.slice(0, -FOOTER.length) : text);
-const withFooter = (text: string) => (text === "" || text.includes(LINK) ? text : text + FOOTER);
+const withFooter = (text: string) => (text === "" || text.includes(UNSUBSCRIBE_LINK) ? text : text + FOOTER);
 
 const hints = {
   customer: undefined,
@@ -43,7 +43,7 @@ function useEmail(path: Path) {
 export function Recipient({ path }: { path: Path }) {
   const { act } = useForm();
   const { to, recipient, required, text } = useEmail(path);
-  const set = (key: string, value: string | boolean | undefined) => put([...path, key], value);
+  const set = (key: string, value: string | boolean | undefined) => setOrRemove([...path, key], value);
   const hasOwner = useValue(["owner"])[0] !== undefined || recipient === "owner";
   const choose = (next: string) => {
     const isColleague = next !== "customer";
@@ -55,7 +55,7 @@ export function Recipient({ path }: { path: Path }) {
           ? [set("internal", isColleague)]
           : [set("to", isColleague ? "" : CUSTOMER_ADDRESS), set("internal", isColleague || undefined)];
     const message = isColleague ? withoutFooter(text) : required ? text : withFooter(text);
-    act(together(...edits, ...(message === text ? [] : [set("text", message)])));
+    act(combineEdits(...edits, ...(message === text ? [] : [set("text", message)])));
   };
   return (
     <>
@@ -74,7 +74,7 @@ export function Recipient({ path }: { path: Path }) {
         )}
       </Field>
       {recipient !== "owner" && (
-        <Text
+        <TextValueField
           path={[...path, "to"]}
           label="To"
           placeholder={recipient === "colleague" ? "{{ customer.owner_email }}" : CUSTOMER_ADDRESS}
@@ -93,7 +93,7 @@ export function PlainMessage({ path }: { path: Path }) {
   const hasFooter = text === "" ? isMarketing : message !== text;
   return (
     <>
-      <Personalised
+      <PersonalisedText
         path={[...path, "text"]}
         label="Message"
         rows={5}
@@ -102,9 +102,9 @@ export function PlainMessage({ path }: { path: Path }) {
         value={message}
         commit={(typed, join) => setText((hasFooter ? withFooter(typed) : typed) || undefined, join)}
       />
-      {(hasFooter || (isMarketing && !text.includes(LINK))) && (
+      {(hasFooter || (isMarketing && !text.includes(UNSUBSCRIBE_LINK))) && (
         <div className={style.flag}>
-          <Check
+          <Checkbox
             label="End with an unsubscribe link"
             checked={hasFooter}
             disabled={text === ""}

@@ -1,10 +1,10 @@
 // Labelled fields that are bound to a path in the journey and show its problems.
 import { type ReactNode, useId, useState } from "react";
-import { type Path, textOf, textsOf, valueAt, within } from "../../../document";
+import { type Path, textOf, textsOf, valueAt, isWithinPath } from "../../../document";
 import { ID_RULE, isId, slug } from "../../../document/ids";
 import { titleOf } from "../../../document/labels";
 import { checkSignal } from "../../../document/signal-type";
-import { Button, Check, Icon, Spoken } from "../../../components";
+import { Button, Checkbox, Icon, ScreenReaderText } from "../../../components";
 import { FieldPicker, type TextControl } from "../../../components/field-picker";
 import { InlineCode } from "../../../components/inline-code";
 import type { Problem } from "../use-problems";
@@ -15,10 +15,10 @@ import { useFields } from "./use-fields";
 
 /** The problems at a path. `deep` includes those of values inside it. */
 export function useProblemsAt(path: Path, deep: boolean): Problem[] {
-  return useForm().problems.filter((p) => within(p.path, path) && (deep || p.path.length === path.length));
+  return useForm().problems.filter((p) => isWithinPath(p.path, path) && (deep || p.path.length === path.length));
 }
 
-export function Messages({ id, problems }: { id?: string; problems: readonly Problem[] }) {
+export function ProblemMessages({ id, problems }: { id?: string; problems: readonly Problem[] }) {
   const { showProblem } = useForm();
   if (problems.length === 0) return null;
   return (
@@ -80,7 +80,7 @@ export function Field({ path, label, hint, beside, problems: given, children }: 
           "aria-invalid": problems.some((p) => !p.warning && !p.blank),
         })}
       </div>
-      <Messages id={`${id}-problems`} problems={problems} />
+      <ProblemMessages id={`${id}-problems`} problems={problems} />
       {hint && (
         <p id={`${id}-hint`} className={style.hint}>
           {hint}
@@ -96,7 +96,7 @@ interface TextProps extends FieldProps, Partial<InputProps> {
   beside?: ReactNode;
 }
 
-export function Text({ path, label, hint, keep, beside, ...input }: TextProps) {
+export function TextValueField({ path, label, hint, keep, beside, ...input }: TextProps) {
   const [value, setValue] = useValue(path);
   return (
     <Field path={path} label={label} hint={hint} beside={beside}>
@@ -120,7 +120,7 @@ const fieldGroups = {
 };
 
 /** A text that can contain {{ … }}, with a menu of the fields to insert. */
-export function Personalised(props: TextProps) {
+export function PersonalisedText(props: TextProps) {
   const id = useId();
   const { values } = useForm().known;
   const fields = useFields(props.path).map((expression) => ({ expression, example: values.get(expression)?.[0] }));
@@ -130,7 +130,11 @@ export function Personalised(props: TextProps) {
   }));
   const target = () => document.querySelector<TextControl>(`[name="${id}"]`);
   return (
-    <Text {...props} name={id} beside={<FieldPicker className={style.picker} groups={groups} target={target} />} />
+    <TextValueField
+      {...props}
+      name={id}
+      beside={<FieldPicker className={style.picker} groups={groups} target={target} />}
+    />
   );
 }
 
@@ -138,10 +142,10 @@ export const checkId = (id: string) => (isId(id) ? undefined : ID_RULE);
 export const checkCount = (text: string) =>
   /^(?:[1-9]\d{0,5})?$/.test(text) ? undefined : "Enter a whole number, 1 or more.";
 
-export function Count(props: FieldProps & { placeholder?: string }) {
+export function CountField(props: FieldProps & { placeholder?: string }) {
   const [, setValue] = useValue(props.path);
   return (
-    <Text
+    <TextValueField
       {...props}
       inputMode="numeric"
       validate={checkCount}
@@ -158,7 +162,7 @@ interface PickProps extends FieldProps {
 }
 
 /** A drop-down. The empty option removes the key. */
-export function Pick({ options, fallback = "", choose, ...field }: PickProps) {
+export function DropdownField({ options, fallback = "", choose, ...field }: PickProps) {
   const [value, setValue] = useValue(field.path);
   return (
     <Field {...field}>
@@ -175,7 +179,7 @@ export function Pick({ options, fallback = "", choose, ...field }: PickProps) {
 }
 
 /** A checkbox. The key is only written while it differs from its default. `on` is its value when ticked. */
-export function Flag({
+export function CheckboxField({
   path,
   label,
   hint,
@@ -185,13 +189,13 @@ export function Flag({
   const [value, setValue] = useValue(path);
   return (
     <div className={style.flag} data-path={path.join(".")}>
-      <Check
+      <Checkbox
         label={label}
         hint={hint}
         checked={value === undefined ? fallback : value !== false}
         onChange={({ target }) => setValue(target.checked === fallback ? undefined : target.checked && on)}
       />
-      <Messages problems={useProblemsAt(path, true)} />
+      <ProblemMessages problems={useProblemsAt(path, true)} />
     </div>
   );
 }
@@ -199,7 +203,7 @@ export function Flag({
 export const useStageOptions = () => useForm().journey.stages.map(({ name, title }) => [name, title] as const);
 
 /** An outcome: a usual one, one that the journey already has, or a new one. */
-export function Outcome({ path, fallback }: { path: Path; fallback?: string }) {
+export function OutcomeField({ path, fallback }: { path: Path; fallback?: string }) {
   const { journey } = useForm();
   const [value, setValue] = useValue(path);
   const [custom, setCustom] = useState(false);
@@ -273,7 +277,7 @@ export function Chips({ suggestions = [], placeholder, validate, one, keep, ...f
                 {text}
                 <button type="button" onClick={() => write(values.filter((_, other) => other !== index))}>
                   <Icon name="close" size={12} />
-                  <Spoken>Remove {text}</Spoken>
+                  <ScreenReaderText>Remove {text}</ScreenReaderText>
                 </button>
               </span>
             ))}
@@ -311,7 +315,7 @@ export function Chips({ suggestions = [], placeholder, validate, one, keep, ...f
 
 export { SIGNAL_PLACEHOLDER, checkSignal };
 
-export function Signals({ hint, ...props }: FieldProps & { one?: boolean }) {
+export function SignalsField({ hint, ...props }: FieldProps & { one?: boolean }) {
   const { known } = useForm();
   // The hint takes the place of "Enter a signal", so that the form doesn't shift under the click that leaves the field.
   const blank = useProblemsAt(props.path, true).some((problem) => problem.blank);
@@ -327,36 +331,46 @@ export function Signals({ hint, ...props }: FieldProps & { one?: boolean }) {
   );
 }
 
-export function Signal(props: FieldProps & { keep?: boolean }) {
+export function SignalField(props: FieldProps & { keep?: boolean }) {
   const { known } = useForm();
   return (
-    <Text {...props} code whole suggestions={known.signals} placeholder={SIGNAL_PLACEHOLDER} validate={checkSignal} />
+    <TextValueField
+      {...props}
+      code
+      whole
+      suggestions={known.signals}
+      placeholder={SIGNAL_PLACEHOLDER}
+      validate={checkSignal}
+    />
   );
 }
 
 /** An expression that yields a value, usually just a field. */
-export function Expression(props: TextProps) {
-  return <Text code suggestions={useFields(props.path)} {...props} />;
+export function ExpressionField(props: TextProps) {
+  return <TextValueField code suggestions={useFields(props.path)} {...props} />;
 }
 
 /** A date, with a calendar. A value that also has a time is edited as text. */
 export function DateField(props: FieldProps & { keep?: boolean }) {
   const [value] = useValue(props.path);
-  return <Text {...props} type={/^(?:\d{4,6}-\d\d-\d\d)?$/.test(textOf(value)) ? "date" : "text"} />;
+  return <TextValueField {...props} type={/^(?:\d{4,6}-\d\d-\d\d)?$/.test(textOf(value)) ? "date" : "text"} />;
 }
 
 const zones = ["UTC", ...Intl.supportedValuesOf("timeZone").filter((zone) => zone !== "UTC")];
 
 /** With `fields`, the zone can also be read from one of those. */
-export const Zone = ({ fields = [], ...props }: FieldProps & { placeholder: string; fields?: readonly string[] }) => (
-  <Text {...props} whole suggestions={[...fields, ...zones]} />
+export const ZoneField = ({
+  fields = [],
+  ...props
+}: FieldProps & { placeholder: string; fields?: readonly string[] }) => (
+  <TextValueField {...props} whole suggestions={[...fields, ...zones]} />
 );
 
 /** Rarely needed fields. They are expanded while one of the keys has a problem, or had a value when the form opened. */
-export function More({ path, keys, children }: { path: Path; keys: readonly string[]; children: ReactNode }) {
+export function AdvancedFields({ path, keys, children }: { path: Path; keys: readonly string[]; children: ReactNode }) {
   const { value, problems } = useForm();
   const [open, setOpen] = useState(keys.some((key) => valueAt(value, [...path, key]) !== undefined));
-  const hasProblems = keys.some((key) => problems.some((problem) => within(problem.path, [...path, key])));
+  const hasProblems = keys.some((key) => problems.some((problem) => isWithinPath(problem.path, [...path, key])));
   return (
     <details className={style.more} open={open || hasProblems} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>More options</summary>

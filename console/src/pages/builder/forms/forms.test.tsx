@@ -1,8 +1,8 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
 import { expect, test, vi } from "vitest";
-import { queries } from "../../../api";
-import { type Path, type Value, isMap, itemPaths, read, valueAt, within } from "../../../document";
+import { queryClient } from "../../../api";
+import { type Path, type Value, isMap, itemPaths, parseJourney, valueAt, isWithinPath } from "../../../document";
 import { actionKinds } from "../../../document/actions";
 import definition from "../../../document/journey.schema.json";
 import { type Schema, schemasAt } from "../../../document/schema";
@@ -48,7 +48,7 @@ const pathsIn = (value: Value | undefined, path: Path): Path[] => [
 
 /** The paths of all fields that the side panel shows, with each selection and each list item expanded. */
 function renderedPaths(text: string): Path[] {
-  const reading = read(text);
+  const reading = parseJourney(text);
   if (!("journey" in reading)) throw new Error(reading.unreadable.message);
   const { journey, value } = reading;
   const known: Form["known"] = {
@@ -66,10 +66,10 @@ function renderedPaths(text: string): Path[] {
   const callbacks = { open: vi.fn(), act: vi.fn(), select: vi.fn(), showProblem: vi.fn() };
   const html = pathsIn(value, []).map((opened) => {
     const stage = opened[0] === "stages" ? journey.stages[Number(opened[1])] : undefined;
-    const way = stage?.ways.find(({ path }) => within(opened, path));
+    const way = stage?.ways.find(({ path }) => isWithinPath(opened, path));
     const form: Form = { journey, value, known, takenIds: [], publishedStages: [], problems: [], opened, ...callbacks };
     return renderToStaticMarkup(
-      <QueryClientProvider client={queries}>
+      <QueryClientProvider client={queryClient}>
         <FormContext value={form}>
           <SidePanel stage={stage} way={way} close={vi.fn()} />
         </FormContext>

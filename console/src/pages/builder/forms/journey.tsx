@@ -1,22 +1,22 @@
 // The form of the journey as a whole.
 import { type Path, isMap, renameKey, textOf, titleOf, valueAt } from "../../../document";
 import { freeId } from "../../../document/ids";
-import { append, put } from "../edits";
+import { append, setOrRemove } from "../edits";
 import { nameJourney } from "../gestures";
 import { ID_TAKEN } from "../use-problems";
 import { useForm, useValue } from "./context";
 import {
   Chips,
-  Count,
+  CountField,
   DateField,
-  Expression,
+  ExpressionField,
   Field,
-  Messages,
-  More,
-  Outcome,
-  Pick,
-  Text,
-  Zone,
+  ProblemMessages,
+  AdvancedFields,
+  OutcomeField,
+  DropdownField,
+  TextValueField,
+  ZoneField,
   checkId,
   useProblemsAt,
   useStageOptions,
@@ -24,11 +24,11 @@ import {
 import style from "./forms.module.css";
 import { Input } from "./input";
 import { AddButton, Item, Section } from "./list";
-import { Owner } from "./owner";
+import { OwnerFields } from "./owner";
 import { RuleTrigger, ruleKindOf } from "./rule-trigger";
 import { Deadlines } from "./timers";
-import { Topic } from "./topic";
-import { Duration, Wait } from "./wait";
+import { TopicField } from "./topic";
+import { DurationField, WaitField } from "./wait";
 
 function EntryTriggers() {
   const { journey, value, act } = useForm();
@@ -43,22 +43,25 @@ function EntryTriggers() {
       {journey.entry.map(({ path, label }) => (
         <Item key={path.join(".")} path={path} noun="entry trigger" icon="signal" title={label}>
           <RuleTrigger path={path} />
-          <More path={path} keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day"] : [])]}>
-            <Pick path={[...path, "stage"]} label="Start in" options={[["", "The first stage"], ...stages]} />
+          <AdvancedFields
+            path={path}
+            keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day"] : [])]}
+          >
+            <DropdownField path={[...path, "stage"]} label="Start in" options={[["", "The first stage"], ...stages]} />
             <div className={style.pair}>
               <DateField path={[...path, "from"]} label="First day" />
               <DateField path={[...path, "until"]} label="Last day" />
             </div>
-            <Count
+            <CountField
               path={[...path, "at_most"]}
               label="Maximum number of entries"
               placeholder="No limit"
               hint="For all customers together, such as the first 500."
             />
             {isSignal(path) && (
-              <Count path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
+              <CountField path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
             )}
-          </More>
+          </AdvancedFields>
         </Item>
       ))}
     </Section>
@@ -84,7 +87,7 @@ function ExitRules() {
           detail={`Outcome: ${titleOf(outcome ?? "exited")}`}
         >
           <RuleTrigger path={path} />
-          <Outcome path={[...path, "outcome"]} fallback="exited" />
+          <OutcomeField path={[...path, "outcome"]} fallback="exited" />
         </Item>
       ))}
     </Section>
@@ -105,7 +108,7 @@ function Variables() {
   const names = isMap(variables) ? Object.keys(variables) : [];
   const add = () => {
     const path = ["variables", freeId("variable", names)];
-    act((text) => ({ ...put(path, { from: "" })(text), reveal: [...path, "name"] }));
+    act((text) => ({ ...setOrRemove(path, { from: "" })(text), reveal: [...path, "name"] }));
   };
   return (
     <Section
@@ -143,9 +146,9 @@ function Variables() {
                   />
                 )}
               </Field>
-              <Pick path={[...path, "type"]} label="Type" options={variableTypes} fallback="any" />
+              <DropdownField path={[...path, "type"]} label="Type" options={variableTypes} fallback="any" />
             </div>
-            <Expression
+            <ExpressionField
               keep
               path={[...path, "from"]}
               label="Value from"
@@ -166,8 +169,8 @@ function GoalAndReentry() {
   return (
     <div className={style.fields}>
       <div className={style.plain} data-path="reentry">
-        <Messages problems={useProblemsAt(["reentry"], false)} />
-        <Pick
+        <ProblemMessages problems={useProblemsAt(["reentry"], false)} />
+        <DropdownField
           path={["reentry", "mode"]}
           label="Re-entry"
           fallback="after_exit"
@@ -176,21 +179,23 @@ function GoalAndReentry() {
             ["never", "Never"],
             ["concurrent", "Allowed at any time"],
           ]}
-          choose={(next) => act(put(["reentry"], { mode: next }))}
+          choose={(next) => act(setOrRemove(["reentry"], { mode: next }))}
         />
-        {mode === "after_exit" && <Duration path={["reentry", "wait"]} label="Wait before re-entry" />}
+        {mode === "after_exit" && <DurationField path={["reentry", "wait"]} label="Wait before re-entry" />}
       </div>
       <div className={style.plain} data-path="goal">
-        <Messages problems={useProblemsAt(["goal"], false)} />
-        <Pick
+        <ProblemMessages problems={useProblemsAt(["goal"], false)} />
+        <DropdownField
           path={["goal", "stage"]}
           label="Goal"
           options={[["", "None"], ...useStageOptions()]}
-          choose={(stage) => act(stage === "" ? put(["goal"], undefined) : put(["goal", "stage"], stage))}
+          choose={(stage) =>
+            act(stage === "" ? setOrRemove(["goal"], undefined) : setOrRemove(["goal", "stage"], stage))
+          }
         />
-        {goal !== undefined && <Wait optional path={["goal", "within"]} label="Reach the goal within" />}
+        {goal !== undefined && <WaitField optional path={["goal", "within"]} label="Reach the goal within" />}
       </div>
-      <Zone path={["zone"]} label="Time zone" placeholder="UTC" />
+      <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
     </div>
   );
 }
@@ -200,14 +205,14 @@ export function JourneyForm() {
   return (
     <>
       <div className={style.fields}>
-        <Text
+        <TextValueField
           path={["title"]}
           label="Name"
           placeholder={journey.title}
           spellCheck
           commit={(title, join) => act((text) => nameJourney(text, title, takenIds), join)}
         />
-        <Text
+        <TextValueField
           code
           whole
           path={["journey"]}
@@ -222,12 +227,19 @@ export function JourneyForm() {
       <Variables />
       <Deadlines path={["deadline"]} title="Journey deadlines" hint="Limit how long a customer stays in the journey." />
       <GoalAndReentry />
-      <Topic path={[]} />
-      <Owner />
-      <More path={[]} keys={["description", "language", "currency", "identify_by", "instance_key", "lookback"]}>
-        <Text path={["description"]} label="Description" rows={2} spellCheck />
-        <Text path={["language"]} label="Default language" hint="For customers who have none, such as de or en-GB." />
-        <Text path={["currency"]} label="Currency" hint="For the money filter in messages, such as EUR." />
+      <TopicField path={[]} />
+      <OwnerFields />
+      <AdvancedFields
+        path={[]}
+        keys={["description", "language", "currency", "identify_by", "instance_key", "lookback"]}
+      >
+        <TextValueField path={["description"]} label="Description" rows={2} spellCheck />
+        <TextValueField
+          path={["language"]}
+          label="Default language"
+          hint="For customers who have none, such as de or en-GB."
+        />
+        <TextValueField path={["currency"]} label="Currency" hint="For the money filter in messages, such as EUR." />
         <Chips
           path={["identify_by"]}
           label="Identify customers by"
@@ -235,19 +247,19 @@ export function JourneyForm() {
           validate={checkId}
           hint="Identifier names, the most trusted first."
         />
-        <Expression
+        <ExpressionField
           path={["instance_key"]}
           label="Separate run for each"
           placeholder="signal.data.…"
           hint="Lets a customer be in the journey once per order, cart or event."
         />
-        <Duration
+        <DurationField
           path={["lookback"]}
           label="Look back"
           initialUnit="m"
           hint="Also use data that arrived this long before entry, up to 24 hours."
         />
-      </More>
+      </AdvancedFields>
     </>
   );
 }

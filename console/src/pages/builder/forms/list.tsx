@@ -1,10 +1,10 @@
 // Sections of a form, and list items that expand in place and can be reordered and removed.
 import type { ReactNode } from "react";
-import { type Path, itemPaths, within } from "../../../document";
-import { Button, Icon, IconButton, type IconName, Spoken } from "../../../components";
+import { type Path, itemPaths, isWithinPath } from "../../../document";
+import { Button, Icon, IconButton, type IconName, ScreenReaderText } from "../../../components";
 import { moveItem, removeItem } from "../edits";
 import { useForm } from "./context";
-import { Messages, useProblemsAt } from "./fields";
+import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 
 interface SectionProps {
@@ -32,7 +32,7 @@ export function Section({ path, title, hint, add, single, children }: SectionPro
       ) : (
         hint && problems.length === 0 && <p className={style.hint}>{hint}</p>
       )}
-      {!single && <Messages problems={problems} />}
+      {!single && <ProblemMessages problems={problems} />}
     </div>
   );
 }
@@ -60,7 +60,7 @@ export function Item({ path, icon, title, detail, noun, onOpen, children }: Item
   const { value, opened, open, act } = useForm();
   const inside = useProblemsAt(path, true);
   const own = useProblemsAt(path, false);
-  const expanded = !onOpen && within(opened, path);
+  const expanded = !onOpen && isWithinPath(opened, path);
   const index = path.at(-1);
   const list = path.slice(0, -1);
   const count = typeof index === "number" ? itemPaths(value, list).length : 1;
@@ -87,7 +87,7 @@ export function Item({ path, icon, title, detail, noun, onOpen, children }: Item
           {inside.length > 0 && !expanded && (
             <span className={style.alert} data-mild={inside.every((p) => p.warning || p.blank)}>
               <Icon name="warning" size={14} />
-              <Spoken>needs attention</Spoken>
+              <ScreenReaderText>needs attention</ScreenReaderText>
             </span>
           )}
         </button>
@@ -115,7 +115,7 @@ export function Item({ path, icon, title, detail, noun, onOpen, children }: Item
       </div>
       {expanded && (
         <div className={style.fields}>
-          <Messages problems={own} />
+          <ProblemMessages problems={own} />
           {children}
         </div>
       )}

@@ -1,8 +1,8 @@
 // The fields that fit a wait to the customer's week: its weekdays and its time zone.
 import { type Path, textOf, textsOf, titleOf } from "../../../document";
-import { Check } from "../../../components";
+import { Checkbox } from "../../../components";
 import { useValue } from "./context";
-import { Messages, Zone, useProblemsAt } from "./fields";
+import { ProblemMessages, ZoneField, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { useFields } from "./use-fields";
 
@@ -29,7 +29,7 @@ export function Weekdays({ path, business, required }: WeekdaysProps) {
       <legend className={style.label}>{business ? "Business days" : required ? "Days" : "Only on these days"}</legend>
       <div className={style.days}>
         {weekdays.map((day) => (
-          <Check
+          <Checkbox
             key={day}
             label={titleOf(day)}
             checked={chosen.includes(day)}
@@ -37,7 +37,7 @@ export function Weekdays({ path, business, required }: WeekdaysProps) {
           />
         ))}
       </div>
-      <Messages problems={useProblemsAt(path, true)} />
+      <ProblemMessages problems={useProblemsAt(path, true)} />
       {isOptional && (
         <p className={style.hint}>
           {chosen.length === 0 ? "Leave all unticked to allow any day." : "The wait continues until one of these days."}
@@ -56,14 +56,14 @@ export function WaitZone({ path }: { path: Path }) {
   const isCustomers = textOf(value) === CUSTOMER_ZONE;
   return (
     <>
-      <Zone
+      <ZoneField
         path={path}
         label="Time zone"
         placeholder="Same as journey"
         fields={fields}
         hint={isCustomers && "Customers without a time zone use the journey’s."}
       />
-      <Check
+      <Checkbox
         label="Use the customer’s time zone"
         checked={isCustomers}
         onChange={({ target }) => setValue(target.checked ? CUSTOMER_ZONE : undefined)}

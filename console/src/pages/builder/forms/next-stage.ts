@@ -1,7 +1,7 @@
 // The choices of a "Next stage" field.
-import type { Stage, Way } from "../../../document";
+import type { Stage, Transition } from "../../../document";
 import type { Edit } from "../edits";
-import { connect } from "../gestures";
+import { connectStages } from "../gestures";
 
 /** The options that create a stage. Any text after `+` is the outcome of a new end stage. */
 export const newStages = [
@@ -11,11 +11,11 @@ export const newStages = [
 ] as const;
 
 /** Points a transition or group at the chosen stage, which may be one of `newStages`. */
-export const leadTo =
-  (stage: Stage, way: Way, choice: string): Edit =>
+export const setTargetStage =
+  (stage: Stage, way: Transition, choice: string): Edit =>
   (text) => {
     const from = { stage: stage.name, way: way.number };
     return choice.startsWith("+")
-      ? connect(text, from, undefined, choice.slice(1) || undefined)
-      : connect(text, from, choice);
+      ? connectStages(text, from, undefined, choice.slice(1) || undefined)
+      : connectStages(text, from, choice);
   };

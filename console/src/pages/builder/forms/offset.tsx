@@ -3,9 +3,9 @@ import { useState } from "react";
 import { type Path, textOf } from "../../../document";
 import { useValue } from "./context";
 import { Field } from "./fields";
-import { Amount, Select } from "./input";
+import { DurationInput, Select } from "./input";
 
-export function Offset({ path }: { path: Path }) {
+export function OffsetField({ path }: { path: Path }) {
   const [value, setValue] = useValue(path);
   const [blankSign, setBlankSign] = useState("-");
   const amount = textOf(value).replace(/^[+-]/, "");
@@ -14,7 +14,7 @@ export function Offset({ path }: { path: Path }) {
     <Field path={path} label="Offset">
       {(control) => (
         <>
-          <Amount
+          <DurationInput
             control={control}
             label="Offset"
             text={amount}

@@ -2,12 +2,12 @@
 import type { EndpointOperation, OperationInput } from "../../../api";
 import { type Path, isMap, textOf, titleOf, valueAt } from "../../../document";
 import type { ActionKind } from "../../../document/actions";
-import { put, together } from "../edits";
+import { setOrRemove, combineEdits } from "../edits";
 import { InlineCode } from "../../../components/inline-code";
 import { useForm, useValue } from "./context";
-import { Chips, Field, Flag, Personalised, Pick } from "./fields";
+import { Chips, Field, CheckboxField, PersonalisedText, DropdownField } from "./fields";
 import { Input } from "./input";
-import { Pairs, parseValue, showValue } from "./pairs";
+import { KeyValueFields, parseValue, showValue } from "./pairs";
 
 /** The operations of the endpoint that the action at `path` names. */
 export function useOperations(path: Path): EndpointOperation[] {
@@ -22,9 +22,9 @@ export function InputField({ path, input }: { path: Path; input: OperationInput 
   const [value, setValue] = useValue(path);
   const label = `${titleOf(input.name).replace(/\bid\b/i, "ID")}${input.optional ? " (optional)" : ""}`;
   const field = { path, label, hint: input.description && <InlineCode>{input.description}</InlineCode> };
-  if (input.type === "map") return <Pairs {...field} />;
-  if (input.type === "boolean" && typeof value !== "string") return <Flag {...field} />;
-  if (input.type !== "list") return <Personalised {...field} />;
+  if (input.type === "map") return <KeyValueFields {...field} />;
+  if (input.type === "boolean" && typeof value !== "string") return <CheckboxField {...field} />;
+  if (input.type !== "list") return <PersonalisedText {...field} />;
   if (value === undefined || (Array.isArray(value) && value.every((item) => typeof item === "string")))
     return <Chips {...field} />;
   return (
@@ -56,12 +56,12 @@ export function OperationFields({ path, kind }: { path: Path; kind: ActionKind }
     const dropped = inputNames(operation).filter(
       (input) => !inputNames(find(name)).includes(input) && valueAt(given, [input]) !== undefined,
     );
-    const removals = dropped.map((input) => put([...inputsAt, input], undefined));
-    act(together(...removals, put([...path, "operation"], name === kind ? undefined : name)));
+    const removals = dropped.map((input) => setOrRemove([...inputsAt, input], undefined));
+    act(combineEdits(...removals, setOrRemove([...path, "operation"], name === kind ? undefined : name)));
   };
   return (
     <>
-      <Pick
+      <DropdownField
         path={[...path, "operation"]}
         label="Operation"
         hint={
@@ -80,7 +80,7 @@ export function OperationFields({ path, kind }: { path: Path; kind: ActionKind }
         <InputField key={`${operation.name} ${input.name}`} path={[...inputsAt, input.name]} input={input} />
       ))}
       {isMap(given) && Object.keys(given).some((key) => !declared.includes(key)) && (
-        <Pairs path={inputsAt} label="Not used by this operation" noun="value" except={declared} />
+        <KeyValueFields path={inputsAt} label="Not used by this operation" noun="value" except={declared} />
       )}
     </>
   );

@@ -4,7 +4,7 @@ import { append } from "../edits";
 import { newAction } from "../gestures";
 import { Actions } from "./actions";
 import { useForm, useValue } from "./context";
-import { Expression } from "./fields";
+import { ExpressionField } from "./fields";
 import style from "./forms.module.css";
 
 const notification = newAction("email", {
@@ -13,14 +13,14 @@ const notification = newAction("email", {
   text: "Previous stage: {{ execution.previous_stage_title }}\n\n{{ execution.url }}",
 });
 
-export function Owner() {
+export function OwnerFields() {
   const { act } = useForm();
   const [owner] = useValue(["owner"]);
   const [actions] = useValue(["on_move"]);
   return (
     <>
       <div className={style.fields}>
-        <Expression
+        <ExpressionField
           path={["owner"]}
           label="Owner"
           placeholder="customer.owner_email"

@@ -1,11 +1,11 @@
 // Maps that are edited as rows of name and value: webhook bodies, record fields, the data of a test signal.
 import { useState } from "react";
-import { type Path, type Value, type ValueMap, isMap, renameKey, textOf, within } from "../../../document";
+import { type Path, type Value, type ValueMap, isMap, renameKey, textOf, isWithinPath } from "../../../document";
 import { isNumber } from "../../../document/condition";
-import { Button, Check, Icon, IconButton } from "../../../components";
-import { put } from "../edits";
+import { Button, Checkbox, Icon, IconButton } from "../../../components";
+import { setOrRemove } from "../edits";
 import { useForm, useValue } from "./context";
-import { type FieldProps, Messages, Text } from "./fields";
+import { type FieldProps, ProblemMessages, TextValueField } from "./fields";
 import style from "./forms.module.css";
 import { Input } from "./input";
 import { useFields } from "./use-fields";
@@ -30,7 +30,7 @@ function KeepType({ value, set }: { value: Value | undefined; set: (value: strin
   if (!match) return null;
   return (
     <div className={style.whole}>
-      <Check
+      <Checkbox
         label="Keep numbers, lists and true or false as they are"
         checked={match[2] !== undefined}
         onChange={({ target }) => set(`{{ ${match[1]}${target.checked ? " | json" : ""} }}`)}
@@ -121,13 +121,13 @@ interface PairsProps extends FieldProps, Partial<Pick<PairRowsProps, "noun" | "c
   except?: readonly string[];
 }
 
-export function Pairs({ path, label, hint, except, noun = "field", checkName, expressions }: PairsProps) {
+export function KeyValueFields({ path, label, hint, except, noun = "field", checkName, expressions }: PairsProps) {
   const { act, problems } = useForm();
   const [value, setValue] = useValue(path);
   const fields = useFields(path);
   if (value !== undefined && !isMap(value))
     return (
-      <Text
+      <TextValueField
         path={path}
         label={label}
         hint={hint}
@@ -136,7 +136,7 @@ export function Pairs({ path, label, hint, except, noun = "field", checkName, ex
     );
   const entries = Object.fromEntries(Object.entries(value ?? {}).filter(([name]) => !except?.includes(name)));
   const own = problems.filter(
-    (p) => within(p.path, path) && (!except || Object.hasOwn(entries, p.path[path.length] ?? "")),
+    (p) => isWithinPath(p.path, path) && (!except || Object.hasOwn(entries, p.path[path.length] ?? "")),
   );
   return (
     <div className={style.field} role="group" aria-label={label} data-path={except ? undefined : path.join(".")}>
@@ -149,10 +149,10 @@ export function Pairs({ path, label, hint, except, noun = "field", checkName, ex
         expressions={expressions}
         suggestions={expressions ? fields : fields.map((field) => `{{ ${field} }}`)}
         checkName={(name) => (except?.includes(name) ? "This name has its own field in this form." : checkName?.(name))}
-        set={(name, next, join) => act(put([...path, name], next), join)}
+        set={(name, next, join) => act(setOrRemove([...path, name], next), join)}
         rename={(from, to) => act((text) => ({ changes: renameKey(text, [...path, from], to) }))}
       />
-      <Messages problems={own} />
+      <ProblemMessages problems={own} />
     </div>
   );
 }

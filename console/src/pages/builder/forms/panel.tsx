@@ -1,11 +1,11 @@
 // The side panel: the form of the selected transition or stage, or else the journey's settings.
 import { type Ref, useEffect } from "react";
-import type { Stage, Way } from "../../../document";
+import type { Stage, Transition } from "../../../document";
 import { IconButton } from "../../../components";
 import { duplicateStage } from "../copy-stage";
-import { removeStage, removeWay } from "../gestures";
+import { removeStage, removeTransition } from "../gestures";
 import { useForm } from "./context";
-import { Messages, useProblemsAt } from "./fields";
+import { ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { JourneyForm } from "./journey";
 import { loadForms } from "./on-demand";
@@ -16,7 +16,7 @@ import { DeadlineFields } from "./timers";
 interface SidePanelProps {
   ref?: Ref<HTMLElement>;
   stage: Stage | undefined;
-  way: Way | undefined;
+  way: Transition | undefined;
   close: () => void;
 }
 
@@ -52,13 +52,13 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
             small
             icon="trash"
             label={`Delete this ${noun}`}
-            onClick={() => act((text) => (way ? removeWay(text, stage, way) : removeStage(text, stage.name)))}
+            onClick={() => act((text) => (way ? removeTransition(text, stage, way) : removeStage(text, stage.name)))}
           />
         )}
         <IconButton small icon="close" label="Close panel" onClick={close} />
       </div>
       <div key={path.join(".")} className={style.body} data-path={path.join(".")}>
-        <Messages problems={problems} />
+        <ProblemMessages problems={problems} />
         {!stage ? (
           <JourneyForm />
         ) : !way ? (

@@ -1,11 +1,11 @@
 // The trigger and conditions of an entry trigger or exit rule.
 import { type Path, type Value, isMap, textOf, valueAt } from "../../../document";
 import { blankRow, printCondition } from "../../../document/condition-edit";
-import { put } from "../edits";
+import { setOrRemove } from "../edits";
 import { triggerKinds } from "../gestures";
-import { Tests } from "./conditions";
+import { TriggerConditions } from "./conditions";
 import { useForm } from "./context";
-import { Field, Signals } from "./fields";
+import { Field, SignalsField } from "./fields";
 import { Select } from "./input";
 import { AudienceEntry, AudienceField, DateEntry } from "./on-demand";
 
@@ -46,12 +46,12 @@ export function RuleTrigger({ path }: { path: Path }) {
             data-secondary
             value={kind}
             options={(isEntry ? entryKinds : exitKinds).map((one) => [one, titles[one]])}
-            choose={(next) => act(put(path, withRuleKind(valueAt(value, path), next as RuleKind)))}
+            choose={(next) => act(setOrRemove(path, withRuleKind(valueAt(value, path), next as RuleKind)))}
           />
         )}
       </Field>
       {kind === "on" && (
-        <Signals
+        <SignalsField
           one
           path={key}
           label="Signal"
@@ -61,7 +61,7 @@ export function RuleTrigger({ path }: { path: Path }) {
       {kind === "date" && <DateEntry path={path} />}
       {(kind === "joins" || kind === "leaves") &&
         (isEntry ? <AudienceEntry path={key} /> : <AudienceField path={key} />)}
-      <Tests path={path} signal={kind === "on"} required={kind === "when"} />
+      <TriggerConditions path={path} signal={kind === "on"} required={kind === "when"} />
     </>
   );
 }

@@ -5,18 +5,18 @@ import type { EndpointOperation } from "../../../api";
 import { type Path, textOf, titleOf } from "../../../document";
 import { withSamples } from "../../../document/samples";
 import { SEND_SMS, smsSize } from "../../../document/sms";
-import { many } from "../../../format/numbers";
+import { pluralise } from "../../../format/numbers";
 import { newAction } from "../gestures";
 import { useForm, useValue } from "./context";
-import { More, Personalised, Pick } from "./fields";
+import { AdvancedFields, PersonalisedText, DropdownField } from "./fields";
 import style from "./forms.module.css";
 import { InputField } from "./operation";
 
-const MAIN = ["to", "text"];
+const MAIN_INPUTS = ["to", "text"];
 
 /** Only an operation that counts as a message honours opt-outs. */
 export const sendsSms = ({ name, message, inputs }: EndpointOperation) =>
-  name === SEND_SMS && message && MAIN.every((key) => inputs.some((input) => input.name === key));
+  name === SEND_SMS && message && MAIN_INPUTS.every((key) => inputs.some((input) => input.name === key));
 
 export const newSms = (operations: readonly EndpointOperation[]) =>
   newAction("webhook", {
@@ -28,7 +28,7 @@ export const newSms = (operations: readonly EndpointOperation[]) =>
 function Preview({ text }: { text: string }) {
   const shown = withSamples(text);
   const { characters, segments, unicode } = smsSize(shown);
-  const size = `${many(characters, "character")}, ${many(segments, "segment")}`;
+  const size = `${pluralise(characters, "character")}, ${pluralise(segments, "segment")}`;
   return (
     <figure className={style.sms} aria-label="SMS preview">
       <p dir="auto">{shown}</p>
@@ -52,7 +52,7 @@ export function SmsFields({ path, children }: { path: Path; children: ReactNode 
   const inputs = providers.find(({ endpoint }) => endpoint === to)?.inputs ?? [];
   return (
     <>
-      <Pick
+      <DropdownField
         path={[...path, "to"]}
         label="Provider"
         options={providers.map(({ endpoint }) => [endpoint, titleOf(endpoint)])}
@@ -64,17 +64,17 @@ export function SmsFields({ path, children }: { path: Path; children: ReactNode 
           )
         }
       />
-      <Personalised path={input("to")} label="To" />
-      <Personalised path={input("text")} label="Text" rows={4} spellCheck />
+      <PersonalisedText path={input("to")} label="To" />
+      <PersonalisedText path={input("text")} label="Text" rows={4} spellCheck />
       {text !== "" && <Preview text={text} />}
       {inputs
-        .filter(({ name }) => !MAIN.includes(name))
+        .filter(({ name }) => !MAIN_INPUTS.includes(name))
         .map((other) => (
           <InputField key={other.name} path={input(other.name)} input={other} />
         ))}
-      <More path={path} keys={["required", "only_in_stage", "await", "topic"]}>
+      <AdvancedFields path={path} keys={["required", "only_in_stage", "await", "topic"]}>
         {children}
-      </More>
+      </AdvancedFields>
     </>
   );
 }

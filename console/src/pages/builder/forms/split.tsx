@@ -1,24 +1,33 @@
 // The forms of a split, its metrics and its groups.
-import { type Path, type Stage, type Way, itemPaths, textOf, textsOf, titleOf, valueAt } from "../../../document";
+import {
+  type Path,
+  type Stage,
+  type Transition,
+  itemPaths,
+  textOf,
+  textsOf,
+  titleOf,
+  valueAt,
+} from "../../../document";
 import { append } from "../edits";
-import { newWay } from "../gestures";
+import { newTransition } from "../gestures";
 import { Conditions } from "./conditions";
 import { useForm, useValue } from "./context";
-import { Flag, Pick, Signals, Text, checkId, useStageOptions } from "./fields";
+import { CheckboxField, DropdownField, SignalsField, TextValueField, checkId, useStageOptions } from "./fields";
 import style from "./forms.module.css";
 import { AddButton, Item, Section } from "./list";
-import { leadTo, newStages } from "./next-stage";
+import { setTargetStage, newStages } from "./next-stage";
 import { useFields } from "./use-fields";
-import { Duration } from "./wait";
+import { DurationField } from "./wait";
 
 function MetricFields({ path }: { path: Path }) {
   const key = (name: string) => [...path, name];
   const amounts = useFields(key("sum")).filter((field) => field.startsWith("signal.data."));
   return (
     <>
-      <Text keep path={key("title")} label="Metric name" placeholder="Revenue" />
-      <Signals one path={key("on")} label="Signals to count" hint="They also count after the customer has left." />
-      <Text
+      <TextValueField keep path={key("title")} label="Metric name" placeholder="Revenue" />
+      <SignalsField one path={key("on")} label="Signals to count" hint="They also count after the customer has left." />
+      <TextValueField
         code
         path={key("sum")}
         label="Amount"
@@ -31,8 +40,8 @@ function MetricFields({ path }: { path: Path }) {
         label="Signal filter"
         hint="Only count signals whose properties match, such as one currency."
       />
-      <Duration path={key("within")} label="Within" hint="Counted from the split. Leave it empty for no limit." />
-      <Pick
+      <DurationField path={key("within")} label="Within" hint="Counted from the split. Leave it empty for no limit." />
+      <DropdownField
         path={key("better")}
         label="Better result"
         fallback="higher"
@@ -77,7 +86,7 @@ export function SplitFields({ stage }: { stage: Stage }) {
   return (
     <>
       <div className={style.fields}>
-        <Text
+        <TextValueField
           keep
           code
           whole
@@ -91,7 +100,7 @@ export function SplitFields({ stage }: { stage: Stage }) {
         path={[...path, "groups"]}
         title="Groups"
         hint="Add 2 to 10 groups whose shares add up to 100%."
-        add={<AddButton what="group" onClick={() => act((text) => newWay(text, stage.name))} />}
+        add={<AddButton what="group" onClick={() => act((text) => newTransition(text, stage.name))} />}
       >
         {stage.ways
           .filter(({ trigger }) => trigger === "split")
@@ -117,14 +126,14 @@ const checkShare = (text: string) =>
     ? undefined
     : "Enter a number from 0 to 100, with at most two decimals.";
 
-export function GroupForm({ stage, way }: { stage: Stage; way: Way }) {
+export function GroupForm({ stage, way }: { stage: Stage; way: Transition }) {
   const { act } = useForm();
   const key = (name: string) => [...way.path, name];
   const [, setShare] = useValue(key("share"));
   return (
     <div className={style.fields}>
-      <Text keep code whole path={key("group")} label="Group ID" validate={checkId} />
-      <Text
+      <TextValueField keep code whole path={key("group")} label="Group ID" validate={checkId} />
+      <TextValueField
         path={key("share")}
         label="Share (%)"
         inputMode="decimal"
@@ -132,13 +141,13 @@ export function GroupForm({ stage, way }: { stage: Stage; way: Way }) {
         commit={(text, join) => setShare(Number(text.replace(",", ".")), join)}
         hint="The shares of all groups must add up to 100. A change affects only customers who have no group yet."
       />
-      <Pick
+      <DropdownField
         path={key("to")}
         label="Next stage"
         options={[...useStageOptions(), ...newStages]}
-        choose={(choice) => act(leadTo(stage, way, choice))}
+        choose={(choice) => act(setTargetStage(stage, way, choice))}
       />
-      <Flag path={key("holdout")} label="Holdout" hint="The other groups are compared with this one." />
+      <CheckboxField path={key("holdout")} label="Holdout" hint="The other groups are compared with this one." />
     </div>
   );
 }

@@ -1,6 +1,6 @@
 // The forms of a stage and of a transition.
 import { Suspense, lazy, useMemo, useState } from "react";
-import { type Stage, type Way, titleOf, valueAt } from "../../../document";
+import { type Stage, type Transition, titleOf, valueAt } from "../../../document";
 import { completionOf } from "../../../document/results";
 import { Button } from "../../../components";
 import { triggers } from "../../../components/drawing";
@@ -10,27 +10,27 @@ import {
   makeFirst,
   makeSplit,
   nameStage,
-  newWay,
+  newTransition,
   renameStage,
   triggerKindOf,
   triggerKinds,
   withTrigger,
 } from "../gestures";
 import { tasksOf, waitForFirstTask } from "../awaited";
-import { put, together } from "../edits";
+import { setOrRemove, combineEdits } from "../edits";
 import { withOwnEmail } from "../own-email";
 import { Actions } from "./actions";
-import { Tests } from "./conditions";
+import { TriggerConditions } from "./conditions";
 import { type Form, FormContext, useForm, useValue } from "./context";
 import {
   Field,
-  Messages,
-  More,
-  Outcome,
-  Pick,
-  Signal,
-  Signals,
-  Text,
+  ProblemMessages,
+  AdvancedFields,
+  OutcomeField,
+  DropdownField,
+  SignalField,
+  SignalsField,
+  TextValueField,
   checkId,
   useProblemsAt,
   useStageOptions,
@@ -38,14 +38,14 @@ import {
 import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { AddButton, Item, Section } from "./list";
-import { leadTo, newStages } from "./next-stage";
+import { setTargetStage, newStages } from "./next-stage";
 import { AudienceField } from "./on-demand";
-import { Pairs } from "./pairs";
+import { KeyValueFields } from "./pairs";
 import { SplitFields } from "./split";
 import { Steps } from "./steps";
 import { TaskTrigger } from "./task-trigger";
 import { Deadlines, Reminders, Repeats } from "./timers";
-import { Wait } from "./wait";
+import { WaitField } from "./wait";
 
 const DateTrigger = lazy(() => import("./date-trigger"));
 
@@ -57,7 +57,7 @@ function Transitions({ stage }: { stage: Stage }) {
       path={[...stage.path, "transitions"]}
       title="Transitions"
       hint="Move the customer to another stage on a signal, a condition or after a delay."
-      add={<AddButton what="transition" onClick={() => act((text) => newWay(text, stage.name))} />}
+      add={<AddButton what="transition" onClick={() => act((text) => newTransition(text, stage.name))} />}
     >
       {stage.ways
         .filter((way) => !way.deadline)
@@ -81,7 +81,7 @@ export function StageForm({ stage }: { stage: Stage }) {
   const key = (name: string) => [...stage.path, name];
   const type = stage.end !== undefined ? "end" : stage.split === undefined ? "step" : "split";
   const setType = (next: string) => {
-    if (next === "step") act(put(key(type), undefined));
+    if (next === "step") act(setOrRemove(key(type), undefined));
     else act((text) => (next === "end" ? makeEnd : makeSplit)(text, stage));
   };
   const splitProblems = useProblemsAt(key("split"), false);
@@ -90,8 +90,8 @@ export function StageForm({ stage }: { stage: Stage }) {
   return (
     <>
       <div className={style.fields}>
-        <Messages problems={idProblems} />
-        <Text
+        <ProblemMessages problems={idProblems} />
+        <TextValueField
           path={key("title")}
           label="Name"
           placeholder={stage.title}
@@ -112,7 +112,7 @@ export function StageForm({ stage }: { stage: Stage }) {
             />
           )}
         </Field>
-        {type === "end" && <Outcome path={key("end")} />}
+        {type === "end" && <OutcomeField path={key("end")} />}
       </div>
       {type === "split" && <SplitFields stage={stage} />}
       <Actions path={key("enter")} title="Actions on entry" hint="Run as soon as a customer enters this stage." />
@@ -129,7 +129,7 @@ export function StageForm({ stage }: { stage: Stage }) {
         </>
       )}
       {type !== "end" && <Actions path={key("leave")} title="Actions on exit" />}
-      <More path={stage.path} keys={["description", "application", "stalled_after"]}>
+      <AdvancedFields path={stage.path} keys={["description", "application", "stalled_after"]}>
         <Field
           path={key("stage")}
           problems={[]}
@@ -151,14 +151,14 @@ export function StageForm({ stage }: { stage: Stage }) {
             />
           )}
         </Field>
-        <Text path={key("description")} label="Description" rows={2} spellCheck />
-        <Text
+        <TextValueField path={key("description")} label="Description" rows={2} spellCheck />
+        <TextValueField
           path={key("application")}
           label="Application"
           placeholder="CRM, billing…"
           hint="Shown on the card, and offered as a filter in Records."
         />
-        {type === "step" && <Wait optional path={key("stalled_after")} label="Flag as stalled after" />}
+        {type === "step" && <WaitField optional path={key("stalled_after")} label="Flag as stalled after" />}
         {journey.stages[0] !== stage && (
           <div className={style.buttons}>
             <Button small onClick={() => act((text) => makeFirst(text, stage))}>
@@ -166,13 +166,13 @@ export function StageForm({ stage }: { stage: Stage }) {
             </Button>
           </div>
         )}
-      </More>
+      </AdvancedFields>
     </>
   );
 }
 
 /** The entry of "Next stage" that removes `to`. */
-const STAY = "=";
+const STAY_OPTION = "=";
 
 const triggerHints: Partial<Record<TriggerKind, string>> = {
   manual: "Customers only take this transition when somebody moves them.",
@@ -180,7 +180,7 @@ const triggerHints: Partial<Record<TriggerKind, string>> = {
     "Taken if none of this stage’s conditions is met, or a value is missing. It waits while a task or other result that a condition tests is pending, and while a “Wait until date” is scheduled. It does not wait for signals or time delays.",
 };
 
-export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
+export function TransitionForm({ stage, way }: { stage: Stage; way: Transition }) {
   const form = useForm();
   const own = useMemo(
     (): Form => ({ ...form, act: (edit, join) => form.act(withOwnEmail(edit, form.journey, stage, way.path), join) }),
@@ -193,7 +193,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
   );
 }
 
-function TransitionFields({ stage, way }: { stage: Stage; way: Way }) {
+function TransitionFields({ stage, way }: { stage: Stage; way: Transition }) {
   const { act } = useForm();
   const [transition] = useValue(way.path);
   const written = triggerKindOf(transition);
@@ -208,8 +208,11 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Way }) {
     setAsRows(next === "when");
     // The task's condition is the old trigger, and must not stay behind as a condition on the new one.
     const base = kind === "task" && next !== "when" ? withTrigger(transition, "manual") : transition;
-    const changed = put(way.path, { ...(next === "otherwise" && way.stays && { to: "" }), ...withTrigger(base, next) });
-    act(next === "task" && !waitsForTask ? together(changed, waitForFirstTask(stage.name, way.path)) : changed);
+    const changed = setOrRemove(way.path, {
+      ...(next === "otherwise" && way.stays && { to: "" }),
+      ...withTrigger(base, next),
+    });
+    act(next === "task" && !waitsForTask ? combineEdits(changed, waitForFirstTask(stage.name, way.path)) : changed);
   };
   const key = (name: string) => [...way.path, name];
   const isAudienceChange = kind === "joins" || kind === "leaves";
@@ -228,23 +231,29 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Way }) {
             />
           )}
         </Field>
-        {kind === "on" && <Signals one path={key("on")} label="Signal" hint="Any of these triggers the transition." />}
+        {kind === "on" && (
+          <SignalsField one path={key("on")} label="Signal" hint="Any of these triggers the transition." />
+        )}
         {isAudienceChange && <AudienceField path={key(kind)} />}
         {kind === "all" && <Steps path={key("all")} label="Signals" hint="All must arrive, in any order." />}
         {kind === "sequence" && (
           <Steps ordered path={key("sequence")} label="Signals" hint="All must arrive, in this order." />
         )}
-        {kind === "absent" && <Signal keep path={key("absent")} label="Signal" />}
+        {kind === "absent" && <SignalField keep path={key("absent")} label="Signal" />}
         {(kind === "all" || kind === "sequence" || kind === "absent") && (
-          <Wait optional={kind !== "absent"} path={key("within")} label="Within" />
+          <WaitField optional={kind !== "absent"} path={key("within")} label="Within" />
         )}
         {kind === "absent" && (
-          <Signal path={key("after")} label="Start counting at" hint="Leave blank to count from entering the stage." />
+          <SignalField
+            path={key("after")}
+            label="Start counting at"
+            hint="Leave blank to count from entering the stage."
+          />
         )}
         {kind === "idle" && (
           <>
-            <Signals one path={key("idle")} label="Activity" hint="Each of these signals restarts the wait." />
-            <Wait
+            <SignalsField one path={key("idle")} label="Activity" hint="Each of these signals restarts the wait." />
+            <WaitField
               period
               path={key("for")}
               label="Inactive for"
@@ -252,36 +261,38 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Way }) {
             />
           </>
         )}
-        {kind === "after" && <Wait path={key("after")} label="Wait" hint="Counted from entering the stage." />}
+        {kind === "after" && <WaitField path={key("after")} label="Wait" hint="Counted from entering the stage." />}
         {kind === "at" && (
           <Suspense>
             <DateTrigger transition={way.path} />
           </Suspense>
         )}
         {kind === "task" && completion && <TaskTrigger stage={stage} way={way} completion={completion} />}
-        {kind === "when" && <Tests path={way.path} signal={false} required />}
-        <Pick
+        {kind === "when" && <TriggerConditions path={way.path} signal={false} required />}
+        <DropdownField
           path={key("to")}
           label="Next stage"
-          fallback={way.stays ? STAY : ""}
+          fallback={way.stays ? STAY_OPTION : ""}
           options={[
             ...useStageOptions(),
-            ...(kind === "otherwise" ? [] : [[STAY, "None: act and stay"] as const]),
+            ...(kind === "otherwise" ? [] : [[STAY_OPTION, "None: act and stay"] as const]),
             ...newStages,
           ]}
-          choose={(choice) => act(choice === STAY ? put(key("to"), undefined) : leadTo(stage, way, choice))}
+          choose={(choice) =>
+            act(choice === STAY_OPTION ? setOrRemove(key("to"), undefined) : setTargetStage(stage, way, choice))
+          }
           hint={
             way.stays &&
             `The actions run ${kind === "on" ? "for every matching signal" : "once"}. Waits and repeats continue.`
           }
         />
         {!["when", "task", "otherwise", "manual"].includes(kind) && (
-          <Tests path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
+          <TriggerConditions path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
         )}
       </div>
       <Actions path={key("do")} title="Actions on transition" />
-      <More path={way.path} keys={["keep"]}>
-        <Pairs
+      <AdvancedFields path={way.path} keys={["keep"]}>
+        <KeyValueFields
           expressions
           path={key("keep")}
           label="Values to record"
@@ -289,7 +300,7 @@ function TransitionFields({ stage, way }: { stage: Stage; way: Way }) {
           checkName={checkId}
           hint="Saved on the customer’s timeline, such as signal.data.amount."
         />
-      </More>
+      </AdvancedFields>
     </>
   );
 }

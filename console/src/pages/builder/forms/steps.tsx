@@ -1,10 +1,10 @@
 // The signals of `all` and `sequence`, each with a filter of its own.
 import { type Path, type Value, isMap, listOf, stepSignal } from "../../../document";
 import { IconButton } from "../../../components";
-import { moveItem, put } from "../edits";
+import { moveItem, setOrRemove } from "../edits";
 import { Conditions } from "./conditions";
 import { useForm, useValue } from "./context";
-import { Field, type FieldProps, Messages, SIGNAL_PLACEHOLDER, checkSignal, useProblemsAt } from "./fields";
+import { Field, type FieldProps, ProblemMessages, SIGNAL_PLACEHOLDER, checkSignal, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { Input } from "./input";
 import { AddAudienceStep, AudienceField } from "./on-demand";
@@ -24,8 +24,8 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
   const filter = (where: string | undefined, join?: boolean) =>
     act(
       isMap(step) && where !== undefined
-        ? put([...path, "where"], where)
-        : put(path, where === undefined ? on : { on, where }),
+        ? setOrRemove([...path, "where"], where)
+        : setOrRemove(path, where === undefined ? on : { on, where }),
       join,
     );
   const change = ["joins", "leaves"].find((key) => isMap(step) && key in step);
@@ -56,7 +56,7 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
               suggestions={known.signals}
               value={on}
               validate={(type) => (type === "" ? "Enter a signal, or remove this one." : checkSignal(type))}
-              commit={(type) => act(put(isMap(step) ? [...path, "on"] : path, type))}
+              commit={(type) => act(setOrRemove(isMap(step) ? [...path, "on"] : path, type))}
             />
             {buttons}
           </>
@@ -111,7 +111,7 @@ export function Steps({ path, label, hint, ordered = false }: FieldProps & { ord
         />
         <AddAudienceStep add={(step) => setValue([...steps, step])} />
       </div>
-      <Messages problems={problems} />
+      <ProblemMessages problems={problems} />
     </div>
   );
 }

@@ -1,12 +1,12 @@
 // The fields of the trigger "Task completed as…", which is written as a condition on the task's result.
-import type { Stage, Way } from "../../../document";
+import type { Stage, Transition } from "../../../document";
 import { type Completion, printCompletion } from "../../../document/results";
 import { tasksOf, waitForTask } from "../awaited";
 import { useForm, useValue } from "./context";
 import { Field } from "./fields";
 import { Select } from "./input";
 
-export function TaskTrigger({ stage, way, completion }: { stage: Stage; way: Way; completion: Completion }) {
+export function TaskTrigger({ stage, way, completion }: { stage: Stage; way: Transition; completion: Completion }) {
   const { act } = useForm();
   const path = [...way.path, "when"];
   const [, setCondition] = useValue(path);

@@ -7,13 +7,22 @@ import { newReminder } from "../gestures";
 import { Actions } from "./actions";
 import { Conditions } from "./conditions";
 import { type Form, useForm, useValue } from "./context";
-import { Count, Expression, Messages, More, Pick, Zone, useProblemsAt, useStageOptions } from "./fields";
+import {
+  CountField,
+  ExpressionField,
+  ProblemMessages,
+  AdvancedFields,
+  DropdownField,
+  ZoneField,
+  useProblemsAt,
+  useStageOptions,
+} from "./fields";
 import style from "./forms.module.css";
 import { AddButton, Item, Section } from "./list";
 import { useFields } from "./use-fields";
-import { Wait } from "./wait";
+import { WaitField } from "./wait";
 
-const sentence = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 const labelsOf = ({ value }: Form, list: Path) =>
   itemPaths(value, list).map((path) => actionLabel(valueAt(value, path)));
 
@@ -34,16 +43,16 @@ export function Repeats({ path }: { path: Path }) {
           path={item}
           noun="repeat"
           icon="repeat"
-          title={sentence(repeatLabel(valueAt(value, item)))}
+          title={capitalise(repeatLabel(valueAt(value, item)))}
           detail={labelsOf(form, [...item, "do"]).join(", ") || undefined}
         >
-          <Wait
+          <WaitField
             interval
             path={[...item, "every"]}
             label="Every"
             hint="The first run is one interval after entering the stage."
           />
-          <Count path={[...item, "at_most"]} label="Maximum number of times" placeholder="No limit" />
+          <CountField path={[...item, "at_most"]} label="Maximum number of times" placeholder="No limit" />
           <Actions path={[...item, "do"]} title="Repeated actions" />
           <Conditions
             path={[...item, "when"]}
@@ -58,7 +67,7 @@ export function Repeats({ path }: { path: Path }) {
 }
 
 /** The times of a reminder: one, or a list. */
-function Leads({ path }: { path: Path }) {
+function LeadTimes({ path }: { path: Path }) {
   const [value, setValue] = useValue(path);
   const problems = useProblemsAt(path, false);
   const leads = listOf(value);
@@ -67,7 +76,7 @@ function Leads({ path }: { path: Path }) {
     <div className={style.conditions} data-path={isList ? path.join(".") : undefined}>
       {(isList ? leads.map((_, index) => [...path, index]) : [path]).map((lead, index) => (
         <div key={lead.join(".")} className={leads.length > 1 ? style.entry : undefined}>
-          <Wait lead path={lead} label={index === 0 ? "Time before" : `Time before (${index + 1})`} />
+          <WaitField lead path={lead} label={index === 0 ? "Time before" : `Time before (${index + 1})`} />
           {leads.length > 1 && (
             <IconButton
               small
@@ -78,7 +87,7 @@ function Leads({ path }: { path: Path }) {
           )}
         </div>
       ))}
-      {isList && <Messages problems={problems} />}
+      {isList && <ProblemMessages problems={problems} />}
       <div className={style.buttons}>
         <Button small look="quiet" onClick={() => setValue([...leads, ""])}>
           <Icon name="plus" size={14} /> Add another time
@@ -109,24 +118,24 @@ export function Reminders({ path }: { path: Path }) {
           title={reminderLabel(valueAt(value, item))}
           detail={labelsOf(form, [...item, "do"]).join(", ") || undefined}
         >
-          <Expression
+          <ExpressionField
             keep
             path={[...item, "before"]}
             label="Date field"
             placeholder="vars.… or customer.…"
             hint="Reminders follow the date when it changes. Those already past are skipped."
           />
-          <Leads path={[...item, "by"]} />
+          <LeadTimes path={[...item, "by"]} />
           <Actions path={[...item, "do"]} title="Reminder actions" />
-          <More path={item} keys={["zone", "when"]}>
-            <Zone path={[...item, "zone"]} label="Time zone" placeholder="Same as journey" fields={zoneFields} />
+          <AdvancedFields path={item} keys={["zone", "when"]}>
+            <ZoneField path={[...item, "zone"]} label="Time zone" placeholder="Same as journey" fields={zoneFields} />
             <Conditions
               path={[...item, "when"]}
               subject="customer"
               label="Conditions"
               hint="Skip a reminder unless these are true. The “round” field is its position in the list."
             />
-          </More>
+          </AdvancedFields>
         </Item>
       ))}
     </Section>
@@ -137,7 +146,7 @@ export function DeadlineFields({ path }: { path: Path }) {
   const ofStage = path[0] === "stages";
   return (
     <>
-      <Wait
+      <WaitField
         path={[...path, "after"]}
         label="Due"
         hint={`Counted from entering the ${ofStage ? "stage" : "journey"}.`}
@@ -148,7 +157,7 @@ export function DeadlineFields({ path }: { path: Path }) {
           immediately.
         </p>
       )}
-      <Pick
+      <DropdownField
         path={[...path, "move"]}
         label="Then move to"
         options={[["", ofStage ? "Stay in the stage" : "Exit as expired"], ...useStageOptions()]}
@@ -179,7 +188,7 @@ export function Deadlines({ path, title, hint }: { path: Path; title: string; hi
             path={item}
             noun="deadline"
             icon="flag"
-            title={sentence(dueLabel(valueAt(value, [...item, "after"])))}
+            title={capitalise(dueLabel(valueAt(value, [...item, "after"])))}
             detail={[...labelsOf(form, [...item, "escalate"]), ...move].join(", ") || undefined}
           >
             <DeadlineFields path={item} />

@@ -2,10 +2,10 @@
 import { Link } from "../../../routing";
 import { type Path, textOf } from "../../../document";
 import { useForm, useValue } from "./context";
-import { Pick } from "./fields";
+import { DropdownField } from "./fields";
 
 /** `path` is that of a message, or empty for the journey. */
-export function Topic({ path }: { path: Path }) {
+export function TopicField({ path }: { path: Path }) {
   const { topics = [] } = useForm().known;
   const [inherited] = useValue(["topic"]);
   const [own] = useValue([...path, "topic"]);
@@ -16,7 +16,7 @@ export function Topic({ path }: { path: Path }) {
   const name = isMessage ? textOf(inherited) : "";
   const unset = name ? `Same as the journey (${topics.find(([id]) => id === name)?.[1] ?? name})` : "None";
   return (
-    <Pick
+    <DropdownField
       path={[...path, "topic"]}
       label="Topic"
       options={[["", unset], ...topics]}

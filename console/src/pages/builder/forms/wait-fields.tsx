@@ -1,13 +1,13 @@
 // The fields of a wait that is more than a number and a unit.
 import { type Path, type ValueMap, isMap, textOf } from "../../../document";
-import { put, together } from "../edits";
+import { setOrRemove, combineEdits } from "../edits";
 import { useForm, useValue } from "./context";
-import { Chips, DateField, Expression, Field, Text, checkCount } from "./fields";
+import { Chips, DateField, ExpressionField, Field, TextValueField, checkCount } from "./fields";
 import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { WaitZone, Weekdays } from "./local-time";
-import { Offset } from "./offset";
-import { Duration, type WaitKind } from "./wait";
+import { OffsetField } from "./offset";
+import { DurationField, type WaitKind } from "./wait";
 
 const periods = ["days", "weeks", "months", "years"] as const;
 
@@ -32,7 +32,9 @@ function Period({ path, unit, choices }: { path: Path; unit: string; choices: re
             aria-label="Period: unit"
             value={unit}
             options={free.map((other) => [other, other])}
-            choose={(next) => act(together(put([...path, next], count ?? ""), put([...path, unit], undefined)))}
+            choose={(next) =>
+              act(combineEdits(setOrRemove([...path, next], count ?? ""), setOrRemove([...path, unit], undefined)))
+            }
           />
         </>
       )}
@@ -60,14 +62,14 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
       {kind === "date" && <DateField keep path={key("date")} label="Date" />}
       {kind === "field" && (
         <>
-          <Expression keep path={key("field")} label="Date field" placeholder="vars.… or customer.…" />
-          <Offset path={key("offset")} />
+          <ExpressionField keep path={key("field")} label="Date field" placeholder="vars.… or customer.…" />
+          <OffsetField path={key("offset")} />
         </>
       )}
       {kind === "business" && (
         <>
-          <Duration keep initialUnit="h" path={key("business")} label="Business time" />
-          <Text whole path={key("hours")} label="Opening hours" placeholder="09:00-17:00" />
+          <DurationField keep initialUnit="h" path={key("business")} label="Business time" />
+          <TextValueField whole path={key("hours")} label="Opening hours" placeholder="09:00-17:00" />
           <Weekdays business path={key("weekdays")} />
           <Chips
             path={key("holidays")}
@@ -78,7 +80,7 @@ export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) 
         </>
       )}
       {kind !== "business" && !lead && <Weekdays required={kind === "weekday"} path={key("weekdays")} />}
-      {kind !== "business" && <Text path={key("at")} label="Time of day" type="time" />}
+      {kind !== "business" && <TextValueField path={key("at")} label="Time of day" type="time" />}
       {!lead && <WaitZone path={key("zone")} />}
     </div>
   );

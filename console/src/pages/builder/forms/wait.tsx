@@ -4,19 +4,19 @@ import { type Value, isMap, textOf } from "../../../document";
 import type { Unit } from "../../../document/duration";
 import { isWeekdayWait } from "../../../document/labels";
 import { useValue } from "./context";
-import { Field, type FieldProps, Messages, useProblemsAt } from "./fields";
+import { Field, type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { Amount, Select } from "./input";
+import { DurationInput, Select } from "./input";
 
 const WaitFields = lazy(() => import("./wait-fields"));
 
 /** An exact duration. With `keep`, clearing it leaves the key in the journey. */
-export function Duration({ keep, initialUnit, ...field }: FieldProps & { keep?: boolean; initialUnit?: Unit }) {
+export function DurationField({ keep, initialUnit, ...field }: FieldProps & { keep?: boolean; initialUnit?: Unit }) {
   const [value, setValue] = useValue(field.path);
   return (
     <Field {...field}>
       {(control) => (
-        <Amount
+        <DurationInput
           control={control}
           label={field.label}
           text={textOf(value)}
@@ -55,7 +55,7 @@ interface WaitProps extends FieldProps {
   lead?: boolean;
 }
 
-export function Wait({ optional, interval, period, lead, ...field }: WaitProps) {
+export function WaitField({ optional, interval, period, lead, ...field }: WaitProps) {
   const { path, label } = field;
   const [wait, setWait] = useValue(path);
   const kind = kindOf(wait);
@@ -81,7 +81,7 @@ export function Wait({ optional, interval, period, lead, ...field }: WaitProps) 
     return (
       <Field {...field} beside={picker}>
         {(control) => (
-          <Amount
+          <DurationInput
             control={control}
             label={label}
             text={textOf(wait)}
@@ -100,7 +100,7 @@ export function Wait({ optional, interval, period, lead, ...field }: WaitProps) 
       <Suspense>
         <WaitFields path={path} wait={wait} kind={kind} lead={lead} />
       </Suspense>
-      <Messages problems={problems} />
+      <ProblemMessages problems={problems} />
     </div>
   );
 }

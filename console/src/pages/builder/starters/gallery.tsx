@@ -1,12 +1,12 @@
 // Offers the starter journeys on a blank canvas.
-import { apply, plain, set, textOf, valueAt } from "../../../document";
-import { duplicate } from "../../../document/duplicate";
+import { applyChanges, parsePlainValue, setAtPath, textOf, valueAt } from "../../../document";
+import { duplicateJourney } from "../../../document/duplicate";
 import { freeId, slug } from "../../../document/ids";
 import { ErrorBox, useWrite } from "../../../components";
-import { Failed } from "../../../format/api-error";
+import { OperationError } from "../../../format/api-error";
 import { myName } from "../../../format/me";
-import { many } from "../../../format/numbers";
-import { call, change, keyOf, queries, toApiError } from "../../../api";
+import { pluralise } from "../../../format/numbers";
+import { call, callWrite, queryKeyOf, queryClient, toApiError } from "../../../api";
 import { Templates } from "../../../api/messaging/templates";
 import type { Edit } from "../edits";
 import { BLANK_TITLE } from "../gestures";
@@ -17,10 +17,10 @@ import { type Starter, starters, withoutLiquid } from "./starters";
 async function save(workspace: string, name: string, text: string) {
   const request = { workspace, name, text, expectedRevision: 0n, actor: myName() };
   try {
-    await change(Templates.method.put, request);
+    await callWrite(Templates.method.put, request);
   } catch (error) {
-    if (!(error instanceof Failed) || error.apiError.cause !== "earlier_version") throw error;
-    await change(Templates.method.put, { ...request, text: withoutLiquid(text) });
+    if (!(error instanceof OperationError) || error.apiError.cause !== "earlier_version") throw error;
+    await callWrite(Templates.method.put, { ...request, text: withoutLiquid(text) });
   }
 }
 
@@ -33,23 +33,23 @@ async function addTemplates(workspace: string, starter: Starter): Promise<number
     // oxlint-disable-next-line no-await-in-loop
     await save(workspace, template.name, template.text);
   }
-  await queries.invalidateQueries({ queryKey: keyOf(Templates.method.list, { workspace }) });
+  await queryClient.invalidateQueries({ queryKey: queryKeyOf(Templates.method.list, { workspace }) });
   return missing.length;
 }
 
 /** Replaces the blank journey, but keeps its time zone and a name that has already been typed. */
-const startFrom =
+const applyStarter =
   (starter: Starter, takenIds: readonly string[], notice: string): Edit =>
   (text) => {
-    const typed = textOf(valueAt(plain(text), ["title"]));
+    const typed = textOf(valueAt(parsePlainValue(text), ["title"]));
     const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-    const copy = duplicate(starter.text, freeId(slug(title, "journey"), takenIds), title);
-    const zone = valueAt(plain(copy), ["zone"]) ?? valueAt(plain(text), ["zone"]);
-    const insert = zone === undefined ? copy : apply(copy, set(copy, ["zone"], zone));
+    const copy = duplicateJourney(starter.text, freeId(slug(title, "journey"), takenIds), title);
+    const zone = valueAt(parsePlainValue(copy), ["zone"]) ?? valueAt(parsePlainValue(text), ["zone"]);
+    const insert = zone === undefined ? copy : applyChanges(copy, setAtPath(copy, ["zone"], zone));
     return { changes: [{ from: 0, to: text.length, insert }], notice };
   };
 
-const withoutTemplates = " Its email templates were not added, because you cannot save templates.";
+const TEMPLATES_SKIPPED_NOTE = " Its email templates were not added, because you cannot save templates.";
 
 interface GalleryProps {
   workspace: string;
@@ -62,8 +62,14 @@ export default function Gallery({ workspace, takenIds, act, setTests }: GalleryP
   const savesTemplates = useCan("journeys.publish");
   const { run, busy, input, error } = useWrite(async (starter: Starter) => {
     const added = savesTemplates ? await addTemplates(workspace, starter) : 0;
-    const also = added === 0 ? "" : `, and added ${many(added, "email template")} for you to edit`;
-    act(startFrom(starter, takenIds, `Started from ${starter.title}${also}.${savesTemplates ? "" : withoutTemplates}`));
+    const also = added === 0 ? "" : `, and added ${pluralise(added, "email template")} for you to edit`;
+    act(
+      applyStarter(
+        starter,
+        takenIds,
+        `Started from ${starter.title}${also}.${savesTemplates ? "" : TEMPLATES_SKIPPED_NOTE}`,
+      ),
+    );
     setTests(starter.tests);
   }, toApiError);
   return (

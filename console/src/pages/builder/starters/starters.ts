@@ -1,5 +1,5 @@
 // The starter journeys. They are read from examples/, which the demo and the examples' own tests use too.
-import { type Value, plain, textOf, valueAt } from "../../../document";
+import { type Value, parsePlainValue, textOf, valueAt } from "../../../document";
 
 const files = import.meta.glob<string>(
   // Without the demo's translations, which would keep its wording after the author has rewritten the default.
@@ -19,10 +19,10 @@ export interface Starter {
   templates: { name: string; text: string }[];
 }
 
-function starterIn(folder: string): Starter {
+function loadStarter(folder: string): Starter {
   const own = Object.entries(files).filter(([path]) => path.startsWith(`/examples/${folder}/`));
   const text = files[`/examples/${folder}/journey.yaml`] ?? "";
-  const value: Value | undefined = plain(text);
+  const value: Value | undefined = parsePlainValue(text);
   const markdown = [
     ["/brand.md", files["/examples/brand.md"] ?? ""] as const,
     ...own.filter(([path]) => path.endsWith(".md")),
@@ -40,7 +40,7 @@ function starterIn(folder: string): Starter {
   };
 }
 
-export const starters = folders.map(starterIn);
+export const starters = folders.map(loadStarter);
 
 /** A starter's template for a cluster below feature level 9: without its language, optional blocks and formatted prices. */
 export const withoutLiquid = (text: string) =>

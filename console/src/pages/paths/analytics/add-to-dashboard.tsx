@@ -1,19 +1,19 @@
 // Adds a report from Explore to a dashboard.
 import { useState } from "react";
-import { go, type PathsPlace } from "../../../routing";
+import { navigate, type PathsRoute } from "../../../routing";
 import { useDashboards } from "../../../api/analytics/dashboards";
-import { Decision, SelectField, TextField } from "../../../components";
-import { bind } from "../../../components/submit";
-import { save } from "./edits";
+import { ConfirmDialog, SelectField, TextField } from "../../../components";
+import { bindInput } from "../../../components/submit";
+import { saveEdit } from "./edits";
 import { optionsOf } from "./fields";
 import { cardOf } from "./places";
-import { create } from "./settings";
+import { createDashboard } from "./settings";
 
 export default function AddToDashboard({
   place,
   close,
 }: {
-  place: PathsPlace & { workspace: string };
+  place: PathsRoute & { workspace: string };
   close: () => void;
 }) {
   const { workspace } = place;
@@ -26,12 +26,12 @@ export default function AddToDashboard({
   const act = async () => {
     const card = cardOf(title.trim(), { ...place, since: undefined, until: undefined });
     delete card.period;
-    if (!dashboard) return create(workspace, all ?? [], newTitle.trim(), { period: "all", cards: [card] });
-    await save(workspace, dashboard, { add: card });
-    return go({ page: "analytics", name });
+    if (!dashboard) return createDashboard(workspace, all ?? [], newTitle.trim(), { period: "all", cards: [card] });
+    await saveEdit(workspace, dashboard, { add: card });
+    return navigate({ page: "analytics", name });
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Add to a dashboard"
       verb="Add card"
       ready={all !== undefined}
@@ -40,12 +40,16 @@ export default function AddToDashboard({
       act={act}
       done="Card added"
     >
-      <TextField data-first label="Card title" maxLength={100} {...bind(title, setTitle)} />
-      <SelectField label="Dashboard" hint="The card will follow the dashboard’s period." {...bind(name, setChosen)}>
+      <TextField data-first label="Card title" maxLength={100} {...bindInput(title, setTitle)} />
+      <SelectField
+        label="Dashboard"
+        hint="The card will follow the dashboard’s period."
+        {...bindInput(name, setChosen)}
+      >
         {optionsOf((all ?? []).map((one) => [one.name, one.title]))}
         <option value="">New dashboard…</option>
       </SelectField>
-      {!dashboard && <TextField label="Dashboard name" maxLength={100} {...bind(newTitle, setNewTitle)} />}
-    </Decision>
+      {!dashboard && <TextField label="Dashboard name" maxLength={100} {...bindInput(newTitle, setNewTitle)} />}
+    </ConfirmDialog>
   );
 }

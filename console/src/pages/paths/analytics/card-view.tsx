@@ -1,43 +1,54 @@
 // Draws a computed card as its type asks, or as a table.
 import { Link } from "../../../routing";
 import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
-import { Explanation, Notice, Quiet, termLines } from "../../../components";
+import { Explanation, Notice, MutedText, termLines } from "../../../components";
 import { colourOf, Legend, type Series } from "../../../components/chart/axes";
-import { Bars } from "../../../components/chart/bars";
-import { Lines } from "../../../components/chart/lines";
-import { many } from "../../../format/numbers";
-import { sentence } from "../../../format/states";
-import { periodName, withDates } from "../../../format/times";
+import { BarChart } from "../../../components/chart/bars";
+import { LineChart } from "../../../components/chart/lines";
+import { pluralise } from "../../../format/numbers";
+import { toSentence } from "../../../format/states";
+import { periodName, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasSteps, isProperty, isTime } from "./cards";
-import { CardTable, Change, type Computed, Figure, isTotal, labelOf, linkOf, shareStyle, Terms, Value } from "./cells";
-import { format, formatIn, tick } from "./formats";
+import {
+  CardTable,
+  Change,
+  type ComputedCard,
+  CellMetric,
+  isTotal,
+  labelOf,
+  recordsRouteOf,
+  shareStyle,
+  Terms,
+  Value,
+} from "./cells";
+import { format, formatCardValue, formatTick } from "./formats";
 
 /** The number of series that colours can tell apart. */
-const mostSeries = 5;
+const MAX_SERIES = 5;
 /** The most categories in a bar chart. */
-const mostBars = 12;
+const MAX_BARS = 12;
 
 /** The indexes of the columns that a chart draws, and how many it leaves out. */
-function seriesOf({ card, result }: Computed) {
+function chartedColumns({ card, result }: ComputedCard) {
   // Column 0 of an emails card is the number sent. Chart only the four rates that follow it.
   if (card.type === "emails") return { shown: [1, 2, 3, 4], isCut: false };
   const all = [...result.columns.entries()].filter(([, heading]) => !isTotal(heading));
   const named = all.filter(([, { kind }]) => kind !== CardHeadingKind.REMAINDER).map(([at]) => at);
   const isOverTime = all.some(([, { kind }]) => kind === CardHeadingKind.TIME);
-  const shown = isOverTime ? named.slice(-mostSeries) : named.slice(0, mostSeries);
+  const shown = isOverTime ? named.slice(-MAX_SERIES) : named.slice(0, MAX_SERIES);
   return { shown, isCut: shown.length < all.length };
 }
 
-const Cut = () => (
+const TruncationNote = () => (
   <p className={style.note}>The chart shows only part of the data. Switch to the table to see it all.</p>
 );
 
-function OverTime(of: Computed) {
+function TimeChart(of: ComputedCard) {
   const { card, result } = of;
   // The remainder is not a period, so it is never a point on the axis.
   const rows = result.rows.filter(({ heading }) => !isTotal(heading) && heading?.kind !== CardHeadingKind.REMAINDER);
-  const { shown, isCut } = seriesOf(of);
+  const { shown, isCut } = chartedColumns(of);
   const isRates = card.type === "emails";
   const unit = isRates ? CardUnit.SHARE : (result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT);
   const series: Series[] = shown.map((at) => ({
@@ -59,36 +70,36 @@ function OverTime(of: Computed) {
   // Without the year, a period that spans several would be ambiguous.
   const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
   const ticks = isOneYear ? short : rows.map(({ heading }) => labelOf(heading, card.by).replace("Week of ", ""));
-  const Chart = card.type === "bar" ? Bars : Lines;
+  const Chart = card.type === "bar" ? BarChart : LineChart;
   return (
     <>
       <Chart
         label={`${result.metric}, as ${card.type === "bar" ? "bars" : "lines"}`}
         places={ticks}
         series={series}
-        words={(value) => formatIn(card, value, unit, result.columns.at(isRates ? 1 : -1)?.format)}
-        tick={(value) => tick(value, unit)}
+        words={(value) => formatCardValue(card, value, unit, result.columns.at(isRates ? 1 : -1)?.format)}
+        tick={(value) => formatTick(value, unit)}
         partial={rows.map(({ heading }) => heading?.incomplete === true)}
         href={(index, place) => {
           const [row, isEarlier] = [rows[place], hasEarlier && index === 1];
-          return row && linkOf({ of, row, at: shown[isEarlier ? 0 : index] ?? 0, isEarlier });
+          return row && recordsRouteOf({ of, row, at: shown[isEarlier ? 0 : index] ?? 0, isEarlier });
         }}
       />
       {isCompared && !hasEarlier && <p className={style.note}>Switch to the table to see the comparison.</p>}
       {result.terms.length > 0 && (
         <p className={style.note}>Switch to the table to see the formula’s terms and open their records.</p>
       )}
-      {(isCut || rows.length < result.rows.length - 1) && <Cut />}
+      {(isCut || rows.length < result.rows.length - 1) && <TruncationNote />}
     </>
   );
 }
 
-function BarList(of: Computed) {
+function BarList(of: ComputedCard) {
   const { card, result } = of;
   const all = result.rows.filter(({ heading }) => !isTotal(heading));
-  const { shown, isCut } = seriesOf(of);
+  const { shown, isCut } = chartedColumns(of);
   const size = ({ cells }: (typeof all)[number]) => cells.at(-1)?.value ?? 0;
-  const rows = all.toSorted((a, b) => size(b) - size(a)).slice(0, mostBars);
+  const rows = all.toSorted((a, b) => size(b) - size(a)).slice(0, MAX_BARS);
   const highest = Math.max(0, ...rows.flatMap(({ cells }) => shown.map((at) => cells[at]?.value ?? 0)));
   return (
     <>
@@ -101,7 +112,7 @@ function BarList(of: Computed) {
                 <div key={at}>
                   <i style={{ ...colourOf(series), ...shareStyle((row.cells[at]?.value ?? 0) / (highest || 1)) }} />
                   <span>
-                    <Figure of={of} row={row} at={at} withBase />
+                    <CellMetric of={of} row={row} at={at} withBase />
                   </span>
                 </div>
               ))}
@@ -110,13 +121,13 @@ function BarList(of: Computed) {
         ))}
       </dl>
       {card.split !== undefined && <Legend names={shown.map((at) => labelOf(result.columns[at], card.split))} />}
-      {(isCut || rows.length < all.length) && <Cut />}
+      {(isCut || rows.length < all.length) && <TruncationNote />}
     </>
   );
 }
 
 /** A funnel's first two columns are the count and its share of the first step. The others describe the step. */
-function Funnel(of: Computed) {
+function Funnel(of: ComputedCard) {
   const { rows, columns } = of.result;
   return (
     <ol className={style.funnel}>
@@ -127,7 +138,7 @@ function Funnel(of: Computed) {
             <b>
               <Value of={of} row={row} at={0} />
             </b>
-            <Quiet>{format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)}</Quiet>
+            <MutedText>{format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)}</MutedText>
           </div>
           <div className={style.track}>
             <i style={{ ...colourOf(0), ...shareStyle(row.cells[1]?.value ?? 0) }} />
@@ -151,7 +162,7 @@ function Funnel(of: Computed) {
 }
 
 /** A split funnel has a row for each group and starts with a column for each step. Bars are shares of the group's first step. */
-function SplitFunnel(of: Computed) {
+function SplitFunnel(of: ComputedCard) {
   const { card, result } = of;
   const groups = result.rows.filter(({ heading }) => !isTotal(heading));
   const named = groups.filter(({ heading }) => heading?.kind !== CardHeadingKind.REMAINDER);
@@ -160,7 +171,7 @@ function SplitFunnel(of: Computed) {
     card.split === "version"
       ? named.toReversed()
       : named.toSorted((a, b) => (b.cells[0]?.value ?? 0) - (a.cells[0]?.value ?? 0));
-  const shown = named.filter((row) => ranked.indexOf(row) < mostSeries);
+  const shown = named.filter((row) => ranked.indexOf(row) < MAX_SERIES);
   const steps = result.columns.slice(0, card.steps?.length);
   const rate = result.columns[steps.length]?.format;
   return (
@@ -177,7 +188,7 @@ function SplitFunnel(of: Computed) {
                     <i style={{ ...colourOf(series), ...shareStyle(share) }} />
                     <span>
                       <Value of={of} row={row} at={at} />
-                      {at > 0 && <Quiet> ({format(share, CardUnit.SHARE, rate)})</Quiet>}
+                      {at > 0 && <MutedText> ({format(share, CardUnit.SHARE, rate)})</MutedText>}
                       <Change of={of} row={row} at={at} />
                     </span>
                   </div>
@@ -188,13 +199,13 @@ function SplitFunnel(of: Computed) {
         ))}
       </dl>
       <Legend names={shown.map(({ heading }) => labelOf(heading))} />
-      {shown.length < groups.length && <Cut />}
+      {shown.length < groups.length && <TruncationNote />}
     </>
   );
 }
 
 /** The time to convert has a row for each range of times, which starts with its count and share. The total has the median too. */
-function Histogram(of: Computed) {
+function Histogram(of: ComputedCard) {
   const { columns } = of.result;
   const all = of.result.rows.find(({ heading }) => isTotal(heading));
   const rows = of.result.rows.filter(({ heading }) => !isTotal(heading));
@@ -211,7 +222,7 @@ function Histogram(of: Computed) {
                 <span>
                   <Value of={of} row={row} at={0} />
                   {Boolean(row.cells[1]?.value) && (
-                    <Quiet> ({format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)})</Quiet>
+                    <MutedText> ({format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)})</MutedText>
                   )}
                   <Change of={of} row={row} at={0} />
                 </span>
@@ -234,31 +245,31 @@ function Histogram(of: Computed) {
 }
 
 /** The average of all cohorts, which is the last row. Its first cell is their size, and the others are the periods. */
-function Curve(of: Computed) {
+function RetentionCurve(of: ComputedCard) {
   const { rows, columns, metric } = of.result;
   const row = rows.find(({ heading }) => isTotal(heading));
   const cells = row?.cells.slice(1) ?? [];
   if (!row || cells.filter(({ value }) => value !== undefined).length < 2) return null;
   return (
-    <Lines
+    <LineChart
       label={`${metric}, as a curve`}
       places={columns.slice(1).map(({ label }) => label)}
       series={[{ name: labelOf(row.heading), values: cells.map(({ value }) => value ?? null) }]}
       words={(value) => format(value, CardUnit.SHARE, columns[1]?.format)}
-      tick={(value) => tick(value, CardUnit.SHARE)}
+      tick={(value) => formatTick(value, CardUnit.SHARE)}
       partial={cells.map(({ incomplete }) => incomplete)}
-      href={(_, at) => linkOf({ of, row, at: at + 1 })}
+      href={(_, at) => recordsRouteOf({ of, row, at: at + 1 })}
     />
   );
 }
 
 /** Whether a card is drawn, so that its table is a second view. */
-export const isDrawn = ({ type, by }: Computed["card"]) =>
+export const isDrawn = ({ type, by }: ComputedCard["card"]) =>
   ["bar", "line", "time_to_convert"].includes(type) ||
   (type === "funnel" && by === undefined) ||
   (type === "emails" && isTime(by));
 
-function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
+function Body({ asTable, ...of }: ComputedCard & { asTable?: boolean }) {
   const { card, result } = of;
   const [first] = result.rows;
   if (card.type === "number" && first) {
@@ -272,7 +283,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   }
   if (
     result.rows.every(({ heading }) => isTotal(heading)) ||
-    (card.type === "line" && seriesOf(of).shown.length === 0)
+    (card.type === "line" && chartedColumns(of).shown.length === 0)
   ) {
     return <p className={style.nothing}>Nothing to count for this period and these filters.</p>;
   }
@@ -285,7 +296,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   if (asTable || !isDrawn(card)) {
     return (
       <>
-        {card.type === "cohort" && <Curve {...of} />}
+        {card.type === "cohort" && <RetentionCurve {...of} />}
         <CardTable {...of} />
         {hasIncomplete && <p className={style.note}>* Incomplete period.</p>}
       </>
@@ -296,14 +307,14 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   if (!isTime(card.by)) return <BarList {...of} />;
   return (
     <>
-      <OverTime {...of} />
+      <TimeChart {...of} />
       {hasIncomplete && <p className={style.note}>Incomplete periods are faded.</p>}
     </>
   );
 }
 
 /** The numbers come first, and the method is behind an icon. `bare` omits the caption, for pages whose controls replace it. */
-export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bare?: boolean }) {
+export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean; bare?: boolean }) {
   const { error, warnings, notes, metric, scope, comparison } = props.result;
   if (error !== "") {
     return (
@@ -321,19 +332,19 @@ export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bar
       <p className={style.note}>
         {!bare && (
           <span>
-            {metric} · {withDates(scope)}
+            {metric} · {localiseDates(scope)}
           </span>
         )}{" "}
         {(notes.length > 0 || hasTerms) && (
           <Explanation>
             {notes.map((note) => (
-              <span key={note}>{isProperty(note) ? `${note}.` : sentence(note)}</span>
+              <span key={note}>{isProperty(note) ? `${note}.` : toSentence(note)}</span>
             ))}
             {hasTerms && termLines}
           </Explanation>
         )}
       </p>
-      {comparison && <p className={style.note}>{withDates(comparison.text)}.</p>}
+      {comparison && <p className={style.note}>{localiseDates(comparison.text)}.</p>}
       {warnings.map((warning) => (
         <p key={warning} className={`${style.note} ${style.warning}`}>
           Note: {warning}.
@@ -352,13 +363,13 @@ export const Omissions = ({ result: { missingShards, dropped } }: { result: RunD
   <>
     {missingShards.length > 0 && (
       <Notice tone="warn">
-        These numbers are incomplete: {many(missingShards.length, "shard is", "shards are")} unavailable. See{" "}
+        These numbers are incomplete: {pluralise(missingShards.length, "shard is", "shards are")} unavailable. See{" "}
         <Link to={{ page: "cluster" }}>Cluster</Link>.
       </Notice>
     )}
     {dropped > 0n && (
       <Notice tone="warn">
-        Excludes {many(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.
+        Excludes {pluralise(dropped, "older event")}: nodes of earlier releases read only 4,096 per customer.
       </Notice>
     )}
   </>

@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/analytics/dashboards";
-import { finished, missing, stepOf } from "./cards";
+import { normaliseCard, missingChoices, stepOf } from "./cards";
 import { savedColumns } from "./cells";
-import { edited } from "./edits";
+import { applyEdit } from "./edits";
 import { pairsOf, selectionsOf } from "./filters";
-import { changeOf, format } from "./formats";
-import { renamed } from "./measure-fields";
+import { formatChange, format } from "./formats";
+import { renameTerm } from "./measure-fields";
 import { cardOf } from "./places";
 import { fieldName, typedProperty } from "./properties";
 
@@ -21,13 +21,13 @@ const revenue: Card = {
 };
 
 test("a card keeps only what its type can use", () => {
-  expect(finished({ ...revenue, type: "line" })).toEqual({
+  expect(normaliseCard({ ...revenue, type: "line" })).toEqual({
     ...revenue,
     type: "line",
     by: "week",
     variables: { total: "signal.data.total" },
   });
-  expect(finished({ ...revenue, type: "funnel", steps: ["a"], split: "vars.plan" })).toEqual({
+  expect(normaliseCard({ ...revenue, type: "funnel", steps: ["a"], split: "vars.plan" })).toEqual({
     title: "Revenue",
     type: "funnel",
     steps: ["a"],
@@ -39,39 +39,41 @@ test("a card keeps only what its type can use", () => {
 
 test("a formula keeps its terms' variables, and a unit stays only where it fits", () => {
   const terms = { a: { metric: "sum", variable: "total" }, ab: {} } as const;
-  const card = finished({ ...revenue, formula: "a / ab", terms, unit: { currency: "EUR" }, compare: "year" });
+  const card = normaliseCard({ ...revenue, formula: "a / ab", terms, unit: { currency: "EUR" }, compare: "year" });
   expect(card).toMatchObject({ terms, unit: { currency: "EUR" }, variables: { total: "signal.data.total" } });
   expect(card).not.toHaveProperty("metric");
-  expect(renamed(card, "a", "paid")).toEqual({ formula: "paid / ab", terms: { paid: terms.a, ab: {} } });
-  expect(finished({ ...card, terms: undefined })).not.toHaveProperty("unit");
-  expect(Object.keys(finished({ ...card, type: "cohort" }))).toEqual(["title", "type", "by", "period_of"]);
+  expect(renameTerm(card, "a", "paid")).toEqual({ formula: "paid / ab", terms: { paid: terms.a, ab: {} } });
+  expect(normaliseCard({ ...card, terms: undefined })).not.toHaveProperty("unit");
+  expect(Object.keys(normaliseCard({ ...card, type: "cohort" }))).toEqual(["title", "type", "by", "period_of"]);
 });
 
 test("conditions keep their variables, and an unfinished one holds the card back", () => {
   const funnel: Card = { ...revenue, type: "funnel", steps: ["a", { is: "b", where: { "vars.total": { min: 0 } } }] };
-  expect(finished(funnel).variables).toEqual({ total: "signal.data.total" });
-  expect(finished(funnel, ["vars.plan"]).variables).toEqual(revenue.variables);
-  expect(missing(funnel)).toEqual([]);
-  expect(missing({ ...revenue, where: { "event.a": null } })).toEqual([]);
+  expect(normaliseCard(funnel).variables).toEqual({ total: "signal.data.total" });
+  expect(normaliseCard(funnel, ["vars.plan"]).variables).toEqual(revenue.variables);
+  expect(missingChoices(funnel)).toEqual([]);
+  expect(missingChoices({ ...revenue, where: { "event.a": null } })).toEqual([]);
   for (const unfinished of [[], {}]) {
     const where = { "event.a": unfinished };
     for (const keys of [{ where }, { steps: [{ where }] }, { return: { where } }, { terms: { a: { where } } }])
-      expect(missing({ ...funnel, formula: "a", ...keys })).toEqual(["a value for each condition"]);
+      expect(missingChoices({ ...funnel, formula: "a", ...keys })).toEqual(["a value for each condition"]);
   }
 });
 
 test("a variable that only a filter uses stays declared", () => {
   for (const condition of [{ vars: { plan: "pro" } }, { where: { "vars.plan": "pro" } }])
-    expect(finished({ ...revenue, filter: [condition] }).variables).toEqual(revenue.variables);
+    expect(normaliseCard({ ...revenue, filter: [condition] }).variables).toEqual(revenue.variables);
 });
 
 test("a start event without activities or conditions is left out", () => {
-  expect(finished({ title: "Retention", type: "cohort", start: stepOf({ is: [], where: {} }) }).start).toBeUndefined();
+  expect(
+    normaliseCard({ title: "Retention", type: "cohort", start: stepOf({ is: [], where: {} }) }).start,
+  ).toBeUndefined();
 });
 
 test("typed values stay text in the file", () => {
   const where = { "event.code": ["007", "NO", "1_000", "1e3", "true", "null", "1.10"] };
-  const text = edited("dashboard: sales\n", { add: { title: "Codes", type: "number", where } });
+  const text = applyEdit("dashboard: sales\n", { add: { title: "Codes", type: "number", where } });
   for (const value of where["event.code"]) expect(text).toContain(`- "${value}"`);
 });
 
@@ -80,7 +82,7 @@ test("properties are named from catalogue paths and typed text", () => {
   expect(["item.sku", "customer.plan"].map(typedProperty)).toEqual(["event.item.sku", "customer.plan"]);
 });
 
-test("an address keeps the chosen values of the filters that exist", () => {
+test("a URL keeps the selected values of existing filters only", () => {
   const selections = selectionsOf([{ title: "Plan", by: "vars.plan" }], ["Plan=a=b", "Plans=c", "Plan="]);
   expect(selections).toEqual([{ title: "Plan", values: ["a=b", ""] }]);
   expect(pairsOf(selections)).toEqual(["Plan=a=b", "Plan="]);
@@ -91,7 +93,7 @@ test("a column has one format, and a download has its plain numbers", () => {
   expect(written).toEqual(["4,200,157.70", "10,800,000.00", "0.00"]);
   const euros = { decimals: 2, currency: "EUR" };
   const cell = { value: 5, previous: { value: 0, terms: [{ value: 0 }] }, terms: [{ value: 10 }] };
-  expect(changeOf(create(CardCellSchema, cell), euros)).toBe("+€5.00");
+  expect(formatChange(create(CardCellSchema, cell), euros)).toBe("+€5.00");
   const result = create(CardResultSchema, {
     columns: [{ label: "a / 2", format: euros }],
     rows: [{ cells: [cell] }],
@@ -130,7 +132,9 @@ test("saved reports and funnels become cards", () => {
 });
 
 test("an edit keeps the file's comments, and text stays text", () => {
-  const text = edited("# For the board\ndashboard: a\n", { add: { title: "No", type: "number", activities: ["404"] } });
+  const text = applyEdit("# For the board\ndashboard: a\n", {
+    add: { title: "No", type: "number", activities: ["404"] },
+  });
   expect(text).toContain("# For the board");
   expect(text).toContain('title: "No"');
   expect(text).toContain('"404"');

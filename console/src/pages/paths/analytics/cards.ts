@@ -1,10 +1,10 @@
 // The choices that cards offer, and the rules that keep a card valid while it is edited.
 import { isUnfinished } from "../../../routing/conditions";
-import type { Card, CardType, Metric, Step, Term, Unit, Where } from "../../../api/analytics/dashboards";
+import type { Card, CardType, Metric, Step, Term, Unit, PropertyConditions } from "../../../api/analytics/dashboards";
 
 type Options<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
-export const types: Options<CardType> = [
+export const cardTypes: Options<CardType> = [
   ["number", "Number"],
   ["bar", "Bar"],
   ["line", "Line"],
@@ -17,11 +17,11 @@ export const types: Options<CardType> = [
 ];
 
 /** What one path is called in a data source. */
-export const nounOf = ({ stages_of, paths }: Pick<Card, "stages_of" | "paths">) =>
+export const pathNoun = ({ stages_of, paths }: Pick<Card, "stages_of" | "paths">) =>
   stages_of ? "Entries" : paths ? "Paths" : "Customers";
 
 export const metricsOf = (card: Pick<Card, "stages_of" | "paths">): Options<Metric> => [
-  ["paths", nounOf(card)],
+  ["paths", pathNoun(card)],
   ...(card.stages_of || card.paths ? ([["customers", "Customers"]] as const) : []),
   ["events", "Events"],
   ["drop_offs", "Drop-offs"],
@@ -61,7 +61,7 @@ export const axisGroups: readonly (readonly [group: string, axes: Options])[] = 
   ],
 ];
 
-export const models: Options = [
+export const attributionModels: Options = [
   ["linear", "Linear: equal credit for every touch"],
   ["first_touch", "First touch"],
   ["last_touch", "Last touch"],
@@ -107,10 +107,10 @@ export function sourceKeysOf(card: Card): Partial<Card> {
 
 export interface StepParts {
   is: readonly string[];
-  where?: Where;
+  where?: PropertyConditions;
 }
 
-export function partsOf(step: Step = []): StepParts {
+export function stepPartsOf(step: Step = []): StepParts {
   if (typeof step === "string" || "length" in step) return { is: [step].flat() };
   return { is: [step.is ?? []].flat(), where: step.where };
 }
@@ -133,7 +133,7 @@ const conditionsOf = (card: Partial<Card>) =>
   [
     card,
     ...Object.values(card.terms ?? {}),
-    ...[...(card.steps ?? []), card.start, card.return].map((step) => partsOf(step)),
+    ...[...(card.steps ?? []), card.start, card.return].map((step) => stepPartsOf(step)),
   ].flatMap(({ where }) => Object.entries(where ?? {}));
 
 /** The properties and axes that a card measures, groups by or tests. */
@@ -164,7 +164,7 @@ function unitOf(card: Card): Unit | undefined {
 /** Whether a card counts only the paths or customers that started in its period, unless it says otherwise. */
 export function countsStarts(card: Card): boolean {
   const { metric = "paths", activities, terms } = card;
-  const isOfCustomers = nounOf(card) === "Customers";
+  const isOfCustomers = pathNoun(card) === "Customers";
   return hasMetric(card) && !terms && ["paths", "customers"].includes(metric) && !(isOfCustomers && activities);
 }
 
@@ -238,7 +238,7 @@ function ownKeys(card: Card): Partial<Card> {
 }
 
 /** A draft as it is saved: without the keys and variables that its type doesn't use. `kept` are properties that its dashboard needs. */
-export function finished(draft: Card, kept: readonly string[] = []): Card {
+export function normaliseCard(draft: Card, kept: readonly string[] = []): Card {
   const { title, type, wide, paths, stages_of, signals_of, messages, version, details, where } = draft;
   const { hide, filter, goals, period } = draft;
   const source = type === "emails" ? {} : { paths, stages_of, signals_of, messages, version, details };
@@ -259,7 +259,7 @@ export function finished(draft: Card, kept: readonly string[] = []): Card {
 }
 
 /** The choices that a card still needs before it can be computed. */
-export const missing = (card: Card): string[] => [
+export const missingChoices = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
   ...(termsOf(card).some((term) => isMeasured(term) && !term.variable) ? ["a property"] : []),
   ...(card.type === "time_to_convert" && (card.steps?.length ?? 0) < 2 ? ["two steps"] : []),

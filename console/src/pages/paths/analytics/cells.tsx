@@ -10,15 +10,15 @@ import {
   type CardRow,
   type DashboardFilter,
 } from "../../../api/analytics/dashboards";
-import { type Column, Quiet, Table } from "../../../components";
-import { many, number } from "../../../format/numbers";
-import { hourLabel, periodName, withDates } from "../../../format/times";
+import { type Column, MutedText, Table } from "../../../components";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import { hourLabel, periodName, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
-import { changeOf, formatIn } from "./formats";
+import { formatChange, formatCardValue } from "./formats";
 import { recordsBehind } from "./places";
 
-export interface Computed {
+export interface ComputedCard {
   card: Card;
   result: CardResult;
   /** The dashboard's filters, which the result already reflects. */
@@ -38,7 +38,7 @@ export const isTotal = (heading: CardHeading | undefined) => heading?.kind === C
 
 /** One of the numbers of a cell: its own or that of a term, in the current or the earlier period. */
 export interface NumberProps {
-  of: Computed;
+  of: ComputedCard;
   row: CardRow;
   /** The index of the column. */
   at: number;
@@ -52,7 +52,7 @@ export function cellOf({ row, at, isEarlier, term }: NumberProps): CardCell | un
 }
 
 /** Where the records of a number are listed. */
-export function linkOf(number: NumberProps, records = cellOf(number)?.records): Route | undefined {
+export function recordsRouteOf(number: NumberProps, records = cellOf(number)?.records): Route | undefined {
   const { of, row, at, isEarlier } = number;
   const { card, result } = of;
   const term = result.terms[number.term ?? -1];
@@ -61,7 +61,7 @@ export function linkOf(number: NumberProps, records = cellOf(number)?.records): 
     if (!heading || isTotal(heading)) return [];
     return [isEarlier && heading.previousLabel ? periodName(heading.previousLabel) : labelOf(heading)];
   });
-  const scope = withDates((isEarlier && result.comparison?.period) || result.scope);
+  const scope = localiseDates((isEarlier && result.comparison?.period) || result.scope);
   const chosen = (of.filters ?? [])
     .filter(({ selected }) => selected.length > 0)
     .map(({ title, selected }) => `${title}: ${selected.map((value) => value || "Not set").join(", ")}`);
@@ -71,7 +71,7 @@ export function linkOf(number: NumberProps, records = cellOf(number)?.records): 
   return records && config !== undefined ? recordsBehind(card, config, records, label, of.audience) : undefined;
 }
 
-const Opens = ({ to, title, children }: { to: Route | undefined; title: string; children: ReactNode }) =>
+const OptionalLink = ({ to, title, children }: { to: Route | undefined; title: string; children: ReactNode }) =>
   to ? (
     <Link to={to} className="plain-link" title={title}>
       {children}
@@ -86,23 +86,23 @@ export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean
   if (cell?.value === undefined) return null;
   const { records, base } = cell;
   const { terms, columns } = props.of.result;
-  const counted = records?.count === undefined ? "the records" : many(records.count, "record");
+  const counted = records?.count === undefined ? "the records" : pluralise(records.count, "record");
   return (
     <>
-      <Opens to={linkOf(props)} title={`${cell.text}: view ${counted}`}>
-        {formatIn(props.of.card, cell.value, cell.unit, (terms[props.term ?? -1] ?? columns[props.at])?.format)}
-      </Opens>
+      <OptionalLink to={recordsRouteOf(props)} title={`${cell.text}: view ${counted}`}>
+        {formatCardValue(props.of.card, cell.value, cell.unit, (terms[props.term ?? -1] ?? columns[props.at])?.format)}
+      </OptionalLink>
       {cell.incomplete && "*"}
       {withBase && base?.count !== undefined && (
         <>
           {" "}
-          <Quiet>
-            ({number(records?.count ?? 0)} of{" "}
-            <Opens to={linkOf(props, base)} title="View all records that the rate is based on">
-              {number(base.count)}
-            </Opens>
+          <MutedText>
+            ({formatNumber(records?.count ?? 0)} of{" "}
+            <OptionalLink to={recordsRouteOf(props, base)} title="View all records that the rate is based on">
+              {formatNumber(base.count)}
+            </OptionalLink>
             )
-          </Quiet>
+          </MutedText>
         </>
       )}
     </>
@@ -113,7 +113,7 @@ export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean
 export function Change(props: NumberProps) {
   const cell = cellOf(props);
   if (cell?.previous?.value === undefined) return null;
-  const change = changeOf(cell, props.of.result.columns[props.at]?.format);
+  const change = formatChange(cell, props.of.result.columns[props.at]?.format);
   return (
     <small className={style.change}>
       {change === undefined ? "was" : `${change} from`} <Value {...props} isEarlier />
@@ -139,7 +139,7 @@ export const Terms = (props: NumberProps) => (
 );
 
 /** A cell's value and change. A formula's value unfolds to show its terms. */
-export function Figure({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
+export function CellMetric({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
   const cell = cellOf(props);
   const hasTerms = [cell, cell?.previous].some((one) => one?.terms.some(({ records }) => records));
   const shown = (
@@ -179,7 +179,7 @@ export function savedColumns({ columns, terms, comparison }: CardResult, at: num
 
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
 
-export function CardTable(of: Computed) {
+export function CardTable(of: ComputedCard) {
   const { card, result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
     `${labelOf(heading, axis)}${heading?.incomplete ? "*" : ""}`;
@@ -211,7 +211,7 @@ export function CardTable(of: Computed) {
           className={style.cell}
           style={shareStyle(isShaded(row, at) && highest > 0 ? valueOf(row.cells[at]) / highest : 0)}
         >
-          <Figure of={of} row={row} at={at} withBase={hasMetric(card)} />
+          <CellMetric of={of} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
       saved: savedColumns(result, at),

@@ -56,7 +56,7 @@ interface TypedProps {
 }
 
 /** A field for text that a list doesn't offer. */
-export function Typed({ done, ...field }: TypedProps) {
+export function CustomValueField({ done, ...field }: TypedProps) {
   const [text, setText] = useState("");
   return (
     <div className={style.typed}>
@@ -81,7 +81,7 @@ export function Typed({ done, ...field }: TypedProps) {
   );
 }
 
-const typing = "\ntype";
+const CUSTOM_VALUE_OPTION = "\ntype";
 
 interface OpenSelectProps extends SelectProps {
   /** The option that opens the text field. */
@@ -96,9 +96,9 @@ export function OpenSelect({ prompt, typed, set, options, ...select }: OpenSelec
     setTyping(false);
     if (text !== "") typed.done(text);
   };
-  if (isTyping) return <Typed {...typed} done={done} />;
-  const choose = (next: string | undefined) => (next === typing ? setTyping(true) : set(next));
-  return <Select {...select} set={choose} options={[...options, { value: typing, label: prompt }]} />;
+  if (isTyping) return <CustomValueField {...typed} done={done} />;
+  const choose = (next: string | undefined) => (next === CUSTOM_VALUE_OPTION ? setTyping(true) : set(next));
+  return <Select {...select} set={choose} options={[...options, { value: CUSTOM_VALUE_OPTION, label: prompt }]} />;
 }
 
 /** Chooses a property, or one of the other `options`. */

@@ -1,23 +1,23 @@
 // A dashboard, with its period, its cards and the controls that edit it.
 import { useEffect, useState } from "react";
-import { go, type WorkspaceRoute } from "../../../routing";
-import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/analytics/dashboards";
+import { navigate, type WorkspaceRoute } from "../../../routing";
+import { type Card, type Dashboard, definitionOf, MAX_CARDS, useDashboards } from "../../../api/analytics/dashboards";
 import {
   Button,
-  Decision,
-  Empty,
+  ConfirmDialog,
+  EmptyState,
   ErrorBox,
   IconButton,
   Notice,
   Page,
   Panel,
-  Shown,
+  ReadResult,
   useWrite,
 } from "../../../components";
 import style from "./analytics.module.css";
 import { sourceKeysOf } from "./cards";
 import { CardEditor } from "./editor";
-import { type Edit, save } from "./edits";
+import { type Edit, saveEdit } from "./edits";
 import { EmailDialog } from "./email";
 import { pairsOf, selectionsOf } from "./filters";
 import { CardGrid } from "./grid";
@@ -25,37 +25,45 @@ import { PeriodFields, ZoneField } from "./period";
 import { DeleteDashboard, NewDashboard, Settings } from "./settings";
 import { Tabs, useSavedReports } from "./tabs";
 
-type Place = Extract<WorkspaceRoute, { page: "analytics" }>;
+type AnalyticsRoute = Extract<WorkspaceRoute, { page: "analytics" }>;
 
 /** The open dialog. `from` is the dashboard as it was when the dialog opened, for detecting conflicts. */
-type Open =
+type OpenDialog =
   | { dialog: "email" | "settings" | "delete" }
   | { dialog: "add"; card: Card }
   | { dialog: "edit" | "remove"; card: Card; at: number; from: Dashboard };
 
-function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; all: readonly Dashboard[] }) {
+function DashboardView({
+  place,
+  dashboard,
+  all,
+}: {
+  place: AnalyticsRoute;
+  dashboard: Dashboard;
+  all: readonly Dashboard[];
+}) {
   const { workspace } = place;
   const { cards, ...defaults } = definitionOf(dashboard);
   const { filters } = defaults;
   const selections = selectionsOf(filters ?? [], place.filter);
-  const [open, setOpen] = useState<Open>();
+  const [open, setOpen] = useState<OpenDialog>();
   const [isEditing, setEditing] = useState(false);
   const [warning, setWarning] = useState("");
   const when = { period: place.period ?? defaults.period ?? "all", timeZone: place.zone ?? defaults.time_zone };
-  const show = (next: Partial<Place>) => go({ ...place, name: dashboard.name, ...next }, true);
+  const show = (next: Partial<AnalyticsRoute>) => navigate({ ...place, name: dashboard.name, ...next }, true);
   const close = () => setOpen(undefined);
   const common = { workspace, dashboard, close };
 
   // If this card is unchanged, save on top of the latest revision, so that edits to other cards cause no conflict.
-  const saveCard = ({ card, at, from }: Extract<Open, { at: number }>, edit: Edit) =>
-    save(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
-  const { run, error } = useWrite((edit: Edit) => save(workspace, dashboard, edit));
+  const saveCard = ({ card, at, from }: Extract<OpenDialog, { at: number }>, edit: Edit) =>
+    saveEdit(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
+  const { run, error } = useWrite((edit: Edit) => saveEdit(workspace, dashboard, edit));
   const move = (at: number, to: number) => run({ move: at, to });
   const addCard = (
     <Button
       look="primary"
       needs="reports.write"
-      disabled={cards.length >= mostCards}
+      disabled={cards.length >= MAX_CARDS}
       onClick={() => {
         const last = cards.at(-1);
         setOpen({ dialog: "add", card: { title: "", type: "number", ...(last && sourceKeysOf(last)) } });
@@ -127,9 +135,9 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
       )}
       {cards.length === 0 ? (
         <Panel>
-          <Empty title="No cards yet" action={addCard}>
+          <EmptyState title="No cards yet" action={addCard}>
             A card shows a number, chart, table, funnel, retention, attribution or email performance.
-          </Empty>
+          </EmptyState>
         </Panel>
       ) : (
         <CardGrid
@@ -154,13 +162,13 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           initial={open.card}
           isNew={open.dialog === "add"}
           save={(card) =>
-            "at" in open ? saveCard(open, { replace: open.at, card }) : save(workspace, dashboard, { add: card })
+            "at" in open ? saveCard(open, { replace: open.at, card }) : saveEdit(workspace, dashboard, { add: card })
           }
           close={close}
         />
       )}
       {open?.dialog === "remove" && (
-        <Decision
+        <ConfirmDialog
           danger
           title={`Remove ${open.card.title}?`}
           verb="Remove card"
@@ -169,7 +177,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           done="Card removed"
         >
           <p>The card is removed from this dashboard and its email reports.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
       {open?.dialog === "email" && <EmailDialog {...common} {...when} filters={selections} warn={setWarning} />}
       {open?.dialog === "settings" && <Settings {...common} all={all} remove={() => setOpen({ dialog: "delete" })} />}
@@ -178,37 +186,37 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   );
 }
 
-export default function Analytics({ place }: { place: Place }) {
+export default function Analytics({ place }: { place: AnalyticsRoute }) {
   const { workspace, name } = place;
   const read = useDashboards(workspace);
   const all = read.data?.dashboards ?? [];
   const dashboard = name === undefined ? all[0] : all.find((one) => one.name === name);
   const hasOnlySaved = Boolean(useSavedReports(workspace).data?.length) && read.data?.dashboards.length === 0;
   useEffect(() => {
-    if (hasOnlySaved && name === undefined) go({ page: "dashboard" }, true);
+    if (hasOnlySaved && name === undefined) navigate({ page: "dashboard" }, true);
   }, [hasOnlySaved, name]);
   return (
     <Page title="Analytics" named={dashboard?.title ?? "Analytics"} actions={<NewDashboard workspace={workspace} />}>
       <Tabs place={place} current={dashboard?.name} />
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {() =>
           dashboard ? (
-            <Board key={`${workspace} ${dashboard.name}`} place={place} dashboard={dashboard} all={all} />
+            <DashboardView key={`${workspace} ${dashboard.name}`} place={place} dashboard={dashboard} all={all} />
           ) : (
             <Panel>
               {name === undefined ? (
-                <Empty title="No dashboards yet" command="sojourn dashboard put dashboard.yaml">
+                <EmptyState title="No dashboards yet" command="sojourn dashboard put dashboard.yaml">
                   A dashboard puts numbers, charts and funnels on one page, and can be emailed on a schedule.
-                </Empty>
+                </EmptyState>
               ) : (
-                <Empty title={`There is no dashboard “${name}”`}>
+                <EmptyState title={`There is no dashboard “${name}”`}>
                   It may have been deleted. Choose another one above.
-                </Empty>
+                </EmptyState>
               )}
             </Panel>
           )
         }
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

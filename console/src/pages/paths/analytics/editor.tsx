@@ -1,25 +1,40 @@
 // The dialog that adds or edits a card, with a live preview.
 import { useState } from "react";
 import { Journeys, useRead } from "../../../api";
-import { type Card, type Compare, type Term, useCards, type Where } from "../../../api/analytics/dashboards";
+import {
+  type Card,
+  type ComparisonPeriod,
+  type Term,
+  useCards,
+  type PropertyConditions,
+} from "../../../api/analytics/dashboards";
 import { usePathDefinitions } from "../../../api/analytics/paths";
-import { Check, Chip, Choice, Decision, Panel, SelectField, Shown, TextField } from "../../../components";
-import { list } from "../../../format/numbers";
+import {
+  Checkbox,
+  Chip,
+  ChoiceGroup,
+  ConfirmDialog,
+  Panel,
+  SelectField,
+  ReadResult,
+  TextField,
+} from "../../../components";
+import { formatList } from "../../../format/numbers";
 import { journeyTitle } from "../../../format/states";
-import { Worded } from "../conditions";
+import { ConditionDescription } from "../conditions";
 import style from "./analytics.module.css";
 import { CardView } from "./card-view";
-import { countsStarts, finished, hasSteps, missing, types, propertiesOf, variableOf } from "./cards";
-import { Activities, AddActivity, type FormProps, optionsOf, useKnown } from "./fields";
+import { countsStarts, normaliseCard, hasSteps, missingChoices, cardTypes, propertiesOf, variableOf } from "./cards";
+import { Activities, AddActivity, type FormProps, optionsOf, useSourceVocabulary } from "./fields";
 import { CompareField, PeriodFields } from "./period";
-import { declaring } from "./properties";
+import { withRequiredVariables } from "./properties";
 import { TypeFields } from "./type-fields";
 import { WhereFields } from "./where-fields";
 
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
 
 /** The part of a formula's term that stays valid when the data source changes. */
-const portable = ({ metric }: Term): Term => ({ metric });
+const portableTerm = ({ metric }: Term): Term => ({ metric });
 
 function Source({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
@@ -36,10 +51,10 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
   const choose = ([chosen, name]: string[]) => {
     const { title, type, wide, period, period_of, compare, formula, unit } = card;
     const terms =
-      card.terms && Object.fromEntries(Object.entries(card.terms).map(([term, one]) => [term, portable(one)]));
+      card.terms && Object.fromEntries(Object.entries(card.terms).map(([term, one]) => [term, portableTerm(one)]));
     const [by, split] = [card.by, card.split].map((axis) => (variableOf(axis) === undefined ? axis : undefined));
     const kept = { title, type, wide, period, period_of, compare, formula, terms, unit, by, split };
-    set({ ...kept, ...portable(card), ...(chosen && { [chosen]: name ?? true }) });
+    set({ ...kept, ...portableTerm(card), ...(chosen && { [chosen]: name ?? true }) });
   };
   return (
     <SelectField label="Data source" value={value} onChange={({ target }) => choose(target.value.split(" "))}>
@@ -64,7 +79,7 @@ function Filters({ card, known, change }: FormProps) {
         <div className={style.inline}>
           {[...filter.entries()].map(([at, condition]) => (
             <Chip key={at} description={`filter ${at + 1}`} remove={() => change({ filter: filter.toSpliced(at, 1) })}>
-              <Worded text={JSON.stringify(condition)} names={known.names} />
+              <ConditionDescription text={JSON.stringify(condition)} names={known.names} />
             </Chip>
           ))}
         </div>
@@ -97,8 +112,8 @@ interface EditorProps {
   isNew: boolean;
   period: string | undefined;
   timeZone: string | undefined;
-  compare: Compare | undefined;
-  exclude: readonly Where[] | undefined;
+  compare: ComparisonPeriod | undefined;
+  exclude: readonly PropertyConditions[] | undefined;
   /** The properties of the dashboard's filters. */
   filtered: readonly string[];
   save: (card: Card) => Promise<void>;
@@ -118,11 +133,11 @@ export function CardEditor({
   close,
 }: EditorProps) {
   const [draft, setDraft] = useState(initial);
-  const card = finished(draft, filtered);
-  const known = useKnown(workspace, card);
+  const card = normaliseCard(draft, filtered);
+  const known = useSourceVocabulary(workspace, card);
   const change = (next: Partial<Card>) =>
-    setDraft({ ...card, variables: declaring(card, propertiesOf(next), known.properties), ...next });
-  const needs = missing(card);
+    setDraft({ ...card, variables: withRequiredVariables(card, propertiesOf(next), known.properties), ...next });
+  const needs = missingChoices(card);
   const preview = useCards(
     { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone, compare, exclude },
     { when: needs.length === 0, every: false, keep: 2 },
@@ -131,7 +146,7 @@ export function CardEditor({
   // Steps and start events have conditions of their own.
   const hasOwnWhere = hasSteps(card) || card.type === "cohort";
   return (
-    <Decision
+    <ConfirmDialog
       wide
       title={isNew ? "Add a card" : "Edit card"}
       verb={isNew ? "Add card" : "Save card"}
@@ -140,7 +155,7 @@ export function CardEditor({
       act={() => save({ ...card, title: card.title.trim() })}
       done={isNew ? "Card added" : "Card saved"}
     >
-      <Choice label="Card type" value={card.type} options={types} choose={(type) => change({ type })} />
+      <ChoiceGroup label="Card type" value={card.type} options={cardTypes} choose={(type) => change({ type })} />
       <div className={style.fields}>
         <TextField
           data-first
@@ -163,7 +178,7 @@ export function CardEditor({
       )}
       <TypeFields {...form} />
       {countsStarts(card) && (
-        <Check
+        <Checkbox
           label="Also count those that started earlier and were active in the period"
           checked={card.period_of === "events"}
           onChange={({ target }) => change({ period_of: target.checked ? "events" : undefined })}
@@ -199,7 +214,7 @@ export function CardEditor({
             value={card.period}
             set={(next) => change({ period: next })}
           />
-          <Check
+          <Checkbox
             label="Full width"
             checked={card.wide === true}
             onChange={({ target }) => change({ wide: target.checked })}
@@ -208,9 +223,9 @@ export function CardEditor({
       </details>
       <Panel flush title="Preview">
         {needs.length > 0 ? (
-          <p className={style.nothing}>Choose {list(needs)} to see the card.</p>
+          <p className={style.nothing}>Choose {formatList(needs)} to see the card.</p>
         ) : (
-          <Shown read={preview}>
+          <ReadResult read={preview}>
             {({
               cards: [shown],
               result: {
@@ -225,9 +240,9 @@ export function CardEditor({
                 </div>
               )
             }
-          </Shown>
+          </ReadResult>
         )}
       </Panel>
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,8 +1,8 @@
 // Edits a dashboard's file. Comments and the parts that don't change are kept.
 import { isSeq, parseDocument } from "yaml";
-import { change } from "../../../api/core/client";
+import { callWrite } from "../../../api/core/client";
 import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/analytics/dashboards";
-import { Failed, refusal } from "../../../format/api-error";
+import { OperationError, localRefusal } from "../../../format/api-error";
 import { myName } from "../../../format/me";
 
 export type Edit =
@@ -13,7 +13,7 @@ export type Edit =
   | { remove: number }
   | { move: number; to: number };
 
-export function edited(text: string, edit: Edit): string {
+export function applyEdit(text: string, edit: Edit): string {
   // With YAML 1.1's rules too, words such as "No" are quoted.
   const document = parseDocument(text, { compat: "yaml-1.1" });
   if ("set" in edit) {
@@ -33,13 +33,19 @@ export function edited(text: string, edit: Edit): string {
   return document.toString({ lineWidth: 0 });
 }
 
-/** Saves an edit, unless someone else has changed the dashboard. Revision 0 creates it. Rejects with `Failed`. */
-export async function save(workspace: string, { text, revision }: Pick<Dashboard, "text" | "revision">, edit: Edit) {
-  const request = { workspace, text: edited(text, edit), expectedRevision: revision, actor: myName() };
-  const { saved } = await change(Dashboards.method.put, request);
+/**
+ * Saves an edit, unless someone else has changed the dashboard. Revision 0 creates it. Rejects with `OperationError`.
+ */
+export async function saveEdit(
+  workspace: string,
+  { text, revision }: Pick<Dashboard, "text" | "revision">,
+  edit: Edit,
+) {
+  const request = { workspace, text: applyEdit(text, edit), expectedRevision: revision, actor: myName() };
+  const { saved } = await callWrite(Dashboards.method.put, request);
   await refreshDashboards();
   if (!saved) {
     const advice = "Nothing was saved. Check their version, then make your change again.";
-    throw new Failed(refusal("Someone else has just changed this dashboard", advice));
+    throw new OperationError(localRefusal("Someone else has just changed this dashboard", advice));
   }
 }

@@ -2,7 +2,7 @@
 import type { Card, Definition } from "../../../api/analytics/dashboards";
 
 /** Counts the emails that were sent in the period, or those of them that have this field set. */
-const sent = (title: string, field?: string): Card => ({
+const sentEmailsTerm = (title: string, field?: string): Card => ({
   title,
   type: "number",
   messages: true,
@@ -16,10 +16,10 @@ export const emailDashboard: Definition = {
   period: "90d",
   filters: [{ title: "Journey", by: "event.journey" }],
   cards: [
-    sent("Sent"),
-    sent("Opened", "opened"),
-    sent("Clicked", "clicked"),
-    sent("Unsubscribed", "unsubscribed"),
+    sentEmailsTerm("Sent"),
+    sentEmailsTerm("Opened", "opened"),
+    sentEmailsTerm("Clicked", "clicked"),
+    sentEmailsTerm("Unsubscribed", "unsubscribed"),
     { title: "Rates by week", type: "emails", by: "week", wide: true },
     { title: "By journey", type: "emails", by: "journey", wide: true },
     { title: "By message", type: "emails", wide: true },

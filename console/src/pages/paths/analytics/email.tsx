@@ -1,6 +1,6 @@
 // The dialog that emails a dashboard now or on a schedule.
 import { useState } from "react";
-import { change } from "../../../api/core/client";
+import { callWrite } from "../../../api/core/client";
 import {
   type Dashboard,
   type DashboardDelivery,
@@ -11,8 +11,8 @@ import {
 } from "../../../api/analytics/dashboards";
 import {
   Button,
-  Choice,
-  Decision,
+  ChoiceGroup,
+  ConfirmDialog,
   ErrorBox,
   Notice,
   SelectField,
@@ -20,10 +20,10 @@ import {
   TextField,
   useWrite,
 } from "../../../components";
-import { bind } from "../../../components/submit";
-import { Failed, refusal } from "../../../format/api-error";
+import { bindInput } from "../../../components/submit";
+import { OperationError, localRefusal } from "../../../format/api-error";
 import { myName } from "../../../format/me";
-import { moment } from "../../../format/times";
+import { formatDateTime } from "../../../format/times";
 import style from "./analytics.module.css";
 import { optionsOf } from "./fields";
 import { ZoneField } from "./period";
@@ -39,18 +39,18 @@ type Frequency = (typeof frequencies)[number][0];
 const weekdays = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 const monthDays = Array.from({ length: 31 }, (_, at) => (at < 28 ? `${at + 1}` : `${at + 1}, or the last day`));
 
-const failure = ({ to, error }: DashboardDelivery) => `${to}: ${error}`;
+const describeFailure = ({ to, error }: DashboardDelivery) => `${to}: ${error}`;
 
-function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => Promise<void> }) {
+function CurrentSchedule({ schedule, stop }: { schedule: DashboardSchedule; stop: () => Promise<void> }) {
   const { busy, error, submit } = useWrite(stop);
   const failed = schedule.deliveries.filter(({ error }) => error !== "");
   return (
     <>
       <Notice tone={failed.length > 0 ? "warn" : "good"}>
-        <p>The next report is due {moment(schedule.nextAt)}.</p>
-        {schedule.lastAt !== undefined && <p>The latest was due {moment(schedule.lastAt)}.</p>}
+        <p>The next report is due {formatDateTime(schedule.nextAt)}.</p>
+        {schedule.lastAt !== undefined && <p>The latest was due {formatDateTime(schedule.lastAt)}.</p>}
         {failed.map((delivery) => (
-          <p key={delivery.to}>Not sent to {failure(delivery)}</p>
+          <p key={delivery.to}>Not sent to {describeFailure(delivery)}</p>
         ))}
         <Button small disabled={busy} onClick={submit}>
           Stop scheduled emails
@@ -89,7 +89,7 @@ export function EmailDialog({
   const [zone, setZone] = useState(schedule?.timeZone);
   const to = recipients.split(/[\s,;]+/).filter(Boolean);
   const send = async () => {
-    const { deliveries } = await change(
+    const { deliveries } = await callWrite(
       Dashboards.method.send,
       { workspace, name, to, period, timeZone, filters },
       60_000,
@@ -98,16 +98,23 @@ export function EmailDialog({
     if (failed.length === 0) return;
     // Sending again must not repeat the emails that arrived.
     setRecipients(failed.map((delivery) => delivery.to).join(", "));
-    throw new Failed(refusal("The report did not reach every recipient", failed.map(failure).join("; ")));
+    throw new OperationError(
+      localRefusal("The report did not reach every recipient", failed.map(describeFailure).join("; ")),
+    );
   };
   const put = async (next?: { to: string[]; every: string; day: number; at: string; timeZone?: string }) => {
-    const { warning } = await change(Dashboards.method.schedule, { workspace, name, schedule: next, actor: myName() });
+    const { warning } = await callWrite(Dashboards.method.schedule, {
+      workspace,
+      name,
+      schedule: next,
+      actor: myName(),
+    });
     warn(warning);
     await refreshDashboards();
   };
   const isNow = every === "now";
   return (
-    <Decision
+    <ConfirmDialog
       title="Email this dashboard"
       verb={isNow ? "Send now" : "Save schedule"}
       needs={to.length === 0 ? ["a recipient"] : []}
@@ -115,15 +122,15 @@ export function EmailDialog({
       act={isNow ? send : () => put({ to, every, day: Number(day), at, timeZone: zone })}
       done={isNow ? "Report sent" : "Schedule saved"}
     >
-      {schedule && <Current schedule={schedule} stop={() => put().then(close)} />}
+      {schedule && <CurrentSchedule schedule={schedule} stop={() => put().then(close)} />}
       <TextArea
         data-first
         label="Recipients"
         rows={2}
         hint="Email addresses, separated by commas. Only administrators can add people outside this workspace."
-        {...bind(recipients, setRecipients)}
+        {...bindInput(recipients, setRecipients)}
       />
-      <Choice
+      <ChoiceGroup
         label="How often"
         value={every}
         options={frequencies}
@@ -135,11 +142,11 @@ export function EmailDialog({
       {!isNow && (
         <div className={style.fields}>
           {every !== "day" && (
-            <SelectField label="Day" {...bind(day, setDay)}>
+            <SelectField label="Day" {...bindInput(day, setDay)}>
               {optionsOf((every === "week" ? weekdays : monthDays).map((label, index) => [`${index + 1}`, label]))}
             </SelectField>
           )}
-          <TextField label="Time" type="time" required {...bind(at, setAt)} />
+          <TextField label="Time" type="time" required {...bindInput(at, setAt)} />
           <ZoneField label="Time zone" unset="Same as the dashboard" value={zone} set={setZone} />
         </div>
       )}
@@ -148,6 +155,6 @@ export function EmailDialog({
           ? "The report covers the period and filters that you are viewing."
           : "Each report covers the dashboard’s default period, without filters. To report on the week or month that has just ended, choose it in Settings."}
       </p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

@@ -1,6 +1,6 @@
 // Explore: any metric of Path Finder's paths, as a table or as lines over time.
-import { pathFigures, type PathsPlace } from "../../../routing";
-import { Button, Choice, Menu } from "../../../components";
+import { pathMetrics, type PathsRoute } from "../../../routing";
+import { Button, ChoiceGroup, Menu } from "../../../components";
 import shared from "../paths.module.css";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
@@ -10,9 +10,9 @@ import { PropertySelect, Select } from "./choosers";
 import { AmountField, axisOptions } from "./fields";
 import { AddButton, PlaceCard } from "./place-card";
 import { axesOf, cardOf, figureMetrics } from "./places";
-import { undeclared, useProperties } from "./properties";
+import { undeclaredProperties, useProperties } from "./properties";
 
-const questions: readonly (readonly [label: string, asks: Pick<PathsPlace, "rows" | "columns" | "figure">])[] = [
+const questions: readonly (readonly [label: string, asks: Pick<PathsRoute, "rows" | "columns" | "figure">])[] = [
   ["Activity by month", { rows: "activity", columns: "month", figure: "customers" }],
   ["Step duration by month", { rows: "activity", columns: "month", figure: "wait" }],
   ["Conversion by start week", { rows: "begun_week", columns: "none", figure: "goal" }],
@@ -25,7 +25,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
   const counted = count.map(names.title).join(", ") || "All activities";
   const { rows, columns, canDraw } = axesOf(place);
   const card = cardOf("Explore", place);
-  const known = { workspace, properties: undeclared(useProperties(workspace, [card])) };
+  const known = { workspace, properties: undeclaredProperties(useProperties(workspace, [card])) };
   const axes = axisOptions(known.properties, (axis) => axis !== "version" || place.stages !== undefined);
   const labels = new Map(metricsOf(card));
   const toggle = (name: string) => {
@@ -47,8 +47,8 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
             inToolbar
             label="Metric"
             value={figure}
-            set={(to) => change({ figure: pathFigures.find((one) => one === to) })}
-            options={pathFigures.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
+            set={(to) => change({ figure: pathMetrics.find((one) => one === to) })}
+            options={pathMetrics.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
           />
           {isMeasured(card) && (
             <AmountField
@@ -97,7 +97,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
         </span>
         <span className={shared.controls}>
           {canDraw && (
-            <Choice
+            <ChoiceGroup
               label="Show as"
               value={place.as ?? "table"}
               options={[

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import type { Card } from "../../../api/analytics/dashboards";
 import { usePathReports } from "../../../api/analytics/paths";
 import { Chip, type PickerOption, SelectField } from "../../../components";
-import type { Names } from "../names";
+import type { ActivityNames } from "../names";
 import { useNames } from "../use-names";
 import style from "./analytics.module.css";
 import { axisGroups, measuredProperty, variableOf } from "./cards";
@@ -12,20 +12,20 @@ import { sourceOf } from "./places";
 import { type Property, useProperties } from "./properties";
 
 /** What a card's data source offers. */
-export interface Known {
+export interface SourceVocabulary {
   workspace: string;
   activities: readonly string[];
-  names: Names;
+  names: ActivityNames;
   properties: readonly Property[];
 }
 
 export interface FormProps {
   card: Card;
-  known: Known;
+  known: SourceVocabulary;
   change: (next: Partial<Card>) => void;
 }
 
-export function useKnown(workspace: string, card: Card): Known {
+export function useSourceVocabulary(workspace: string, card: Card): SourceVocabulary {
   const place = { page: "paths", workspace, ...sourceOf(card) } as const;
   const counts = usePathReports(place, ["activities"], {}, { every: false }).data?.reports.activities ?? {};
   const activities = Object.keys(counts).toSorted((a, b) => (counts[b]?.cases ?? 0) - (counts[a]?.cases ?? 0));
@@ -42,7 +42,7 @@ export const optionsOf = (options: readonly (readonly [value: string, label: str
 interface PickProps {
   label: string;
   hint?: ReactNode;
-  known: Known;
+  known: SourceVocabulary;
 }
 
 /** A select that hands over an activity and then resets itself. */
@@ -92,7 +92,7 @@ export function Activities({ none, value = [], set, ...field }: ActivitiesProps)
 }
 
 interface AmountProps extends Omit<SelectProps, "options"> {
-  known: Pick<Known, "properties">;
+  known: Pick<SourceVocabulary, "properties">;
 }
 
 /** Chooses a card's `variable`, in which a variable is written without `vars.`. */
@@ -132,7 +132,7 @@ interface WindowProps {
   set: (window?: string) => void;
 }
 
-export function Window(props: WindowProps) {
+export function TimeWindowField(props: WindowProps) {
   const value = props.value ?? "";
   return (
     <SelectField label={props.label} value={value} onChange={({ target }) => props.set(target.value || undefined)}>

@@ -1,9 +1,9 @@
 // A dashboard's filters: the menus above its cards, and their settings.
 import { useState } from "react";
-import { type DashboardFilter, type Filter, mostFilters, type Selection } from "../../../api/analytics/dashboards";
+import { type DashboardFilter, type Filter, MAX_FILTERS, type Selection } from "../../../api/analytics/dashboards";
 import { Button, IconButton, Menu, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { PropertySelect, Typed } from "./choosers";
+import { PropertySelect, CustomValueField } from "./choosers";
 import type { Property } from "./properties";
 
 /** The values that an address chooses, written as `Country=NL`. Filters that the dashboard no longer has are left out. */
@@ -33,7 +33,7 @@ function FilterMenu({ title, values, offered, set }: FilterMenuProps) {
     setTyping(false);
     if (text !== "") add(text);
   };
-  if (isTyping) return <Typed label={title} done={done} />;
+  if (isTyping) return <CustomValueField label={title} done={done} />;
   const label = `${title}: ${values.map(valueLabel).join(", ") || "All"}`;
   return (
     <Menu
@@ -127,7 +127,7 @@ export const FilterFields = ({ properties, filters, set }: FilterFieldsProps) =>
         />
       </fieldset>
     ))}
-    {filters.length < mostFilters && (
+    {filters.length < MAX_FILTERS && (
       <PropertySelect
         label="Add a filter"
         none="Choose a property…"

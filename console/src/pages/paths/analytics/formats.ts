@@ -1,39 +1,39 @@
 // Writes a card's numbers in the user's number format. The server chooses the decimals and unit of each column.
 import { type Card, type CardCell, type CardFormat, CardUnit } from "../../../api/analytics/dashboards";
-import { decimal, fixed, percent } from "../../../format/numbers";
-import { short } from "../names";
+import { formatDecimal, formatFixed, formatPercent } from "../../../format/numbers";
+import { formatShortDuration } from "../names";
 import { hasMetric } from "./cards";
 
 type Format = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
 
 export function format(value: number, unit: CardUnit, { decimals = 0, currency, suffix }: Format = {}): string {
-  if (unit === CardUnit.SECONDS) return `${value < 0 ? "-" : ""}${short(Math.abs(value))}`;
-  if (unit === CardUnit.SHARE) return `${fixed(value * 100, decimals)}%`;
-  const number = fixed(value, decimals, currency);
+  if (unit === CardUnit.SECONDS) return `${value < 0 ? "-" : ""}${formatShortDuration(Math.abs(value))}`;
+  if (unit === CardUnit.SHARE) return `${formatFixed(value * 100, decimals)}%`;
+  const number = formatFixed(value, decimals, currency);
   return suffix ? `${number} ${suffix}` : number;
 }
 
 /** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10%. */
-export function formatIn(card: Card, value: number, unit: CardUnit, column?: Format): string {
+export function formatCardValue(card: Card, value: number, unit: CardUnit, column?: Format): string {
   if (!hasMetric(card) || card.metric !== "conversion") return format(value, unit, column);
-  return value >= 0.01 && value < 0.1 ? `${decimal(value * 100)}%` : percent(value, 1);
+  return value >= 0.01 && value < 0.1 ? `${formatDecimal(value * 100)}%` : formatPercent(value, 1);
 }
 
 /** A value on a chart's axis, which has no room for a unit or for needless decimals. */
-export function tick(value: number, unit: CardUnit): string {
+export function formatTick(value: number, unit: CardUnit): string {
   const shown = unit === CardUnit.SHARE ? value * 100 : value;
   if (unit !== CardUnit.SHARE && unit !== CardUnit.SECONDS && Math.abs(value) >= 1_000_000)
-    return `${decimal(value / 1_000_000)}M`;
+    return `${formatDecimal(value / 1_000_000)}M`;
   const decimals = [0, 1, 2, 3, 4, 5].find((count) => Math.abs(shown - Number(shown.toFixed(count))) < 1e-9) ?? 6;
   return format(value, unit, { decimals });
 }
 
 /** The change since the earlier period: in points for a share, and as a difference if the earlier value is zero. */
-export function changeOf({ value, previous, change, unit }: CardCell, column?: Format): string | undefined {
+export function formatChange({ value, previous, change, unit }: CardCell, column?: Format): string | undefined {
   if (value === undefined || previous?.value === undefined) return undefined;
   const difference = value - previous.value;
   const sign = difference === 0 ? "" : difference < 0 ? "−" : "+";
-  if (unit === CardUnit.SHARE) return `${sign}${fixed(Math.abs(difference) * 100, 1)} pp`;
+  if (unit === CardUnit.SHARE) return `${sign}${formatFixed(Math.abs(difference) * 100, 1)} pp`;
   if (change === undefined) return sign + format(Math.abs(difference), unit, column);
   return sign + format(Math.abs(change), CardUnit.SHARE, { decimals: 1 });
 }

@@ -2,14 +2,15 @@
 import { useState } from "react";
 import type { Card, Step } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField } from "../../../components";
-import { moved } from "../funnel";
+import { moveStep } from "../funnel";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, isProperty, partsOf, stepOf } from "./cards";
+import { calendarUnits, canSplitFunnel, isProperty, stepPartsOf, stepOf } from "./cards";
 import { PropertySelect, Select } from "./choosers";
-import { AddActivity, axisOptions, type FormProps, type Known, Window } from "./fields";
+import { AddActivity, axisOptions, type FormProps, type SourceVocabulary, TimeWindowField } from "./fields";
 import { AddWhere, WhereRows } from "./where-fields";
 
-const titleOf = (step: Step, { names }: Known) => partsOf(step).is.map(names.title).join(" or ") || "Any event";
+const stepTitle = (step: Step, { names }: SourceVocabulary) =>
+  stepPartsOf(step).is.map(names.title).join(" or ") || "Any event";
 
 function Steps({ card, known, change }: FormProps) {
   const { steps = [], split_at: splitAt } = card;
@@ -28,9 +29,9 @@ function Steps({ card, known, change }: FormProps) {
   return (
     <ol className={style.steps} aria-label="Steps">
       {[...steps.entries()].map(([at, step]) => {
-        const title = titleOf(step, known);
-        const { is, where } = partsOf(step);
-        const move = (to: number) => () => reorder(moved(positions, at, to));
+        const title = stepTitle(step, known);
+        const { is, where } = stepPartsOf(step);
+        const move = (to: number) => () => reorder(moveStep(positions, at, to));
         const set = (next: Card["where"]) => {
           setAdding(undefined);
           // A step without activities is defined only by its conditions, so removing the last one removes the step.
@@ -105,7 +106,7 @@ function SplitFields({ card, known, change }: FormProps) {
             { value: "last", label: "The last step that has it" },
             ...(card.steps ?? []).map((step, at) => ({
               value: `${at + 1}`,
-              label: `Step ${at + 1}: ${titleOf(step, known)}`,
+              label: `Step ${at + 1}: ${stepTitle(step, known)}`,
             })),
           ]}
         />
@@ -136,12 +137,14 @@ export function FunnelFields(props: FormProps) {
           <option value="">Other events may happen</option>
           <option value="strict">Nothing else may happen</option>
         </SelectField>
-        {!card.strict && <Window label="Time for all steps" value={card.window} set={(window) => change({ window })} />}
+        {!card.strict && (
+          <TimeWindowField label="Time for all steps" value={card.window} set={(window) => change({ window })} />
+        )}
         {!card.strict &&
           [...steps.slice(1).entries()].map(([at, step]) => (
-            <Window
+            <TimeWindowField
               key={at}
-              label={`Time to reach ${titleOf(step, known)}`}
+              label={`Time to reach ${stepTitle(step, known)}`}
               value={card.step_windows?.[at]}
               set={(window) => {
                 const limits = steps.slice(1).map((_, other) => card.step_windows?.[other] ?? null);

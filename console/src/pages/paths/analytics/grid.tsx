@@ -2,19 +2,19 @@
 import { type ReactNode, useState } from "react";
 import {
   type Card,
-  type Compare,
+  type ComparisonPeriod,
   type Filter,
   type Selection,
   useCards,
-  type Where,
+  type PropertyConditions,
 } from "../../../api/analytics/dashboards";
-import { Button, Panel, Shown, ErrorBox } from "../../../components";
+import { Button, Panel, ReadResult, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
 import { CardView, isDrawn, Omissions, ZoneNote } from "./card-view";
-import type { Computed } from "./cells";
+import type { ComputedCard } from "./cells";
 import { FilterBar } from "./filters";
 
-function CardPanel({ title, tools, ...of }: Computed & { title: ReactNode; tools: ReactNode }) {
+function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; tools: ReactNode }) {
   const [asTable, setAsTable] = useState(false);
   const { card, result } = of;
   const toggle = isDrawn(card) && result.error === "" && (
@@ -36,10 +36,10 @@ interface GridProps {
   cards: readonly Card[];
   period: string | undefined;
   timeZone: string | undefined;
-  compare?: Compare;
+  compare?: ComparisonPeriod;
   filters?: readonly Filter[];
   selections?: Selection[];
-  exclude?: readonly Where[];
+  exclude?: readonly PropertyConditions[];
   select?: (selections: Selection[]) => void;
   /** A card's heading, if it is more than its title. */
   title?: (at: number) => ReactNode;
@@ -62,7 +62,7 @@ export function CardGrid({ title, tools, namesZone, select, ...run }: GridProps)
           select={select}
         />
       )}
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {({ cards, result }) => {
           // While the cards are recomputed after an edit, the previous ones stay on the screen but cannot be edited.
           const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
@@ -97,7 +97,7 @@ export function CardGrid({ title, tools, namesZone, select, ...run }: GridProps)
             </>
           );
         }}
-      </Shown>
+      </ReadResult>
     </>
   );
 }

@@ -1,6 +1,6 @@
 // The part of the card editor that says what a card measures: one metric, or a formula with its terms.
 import { useState } from "react";
-import { type Card, type Metric, mostTerms, type Term } from "../../../api/analytics/dashboards";
+import { type Card, type Metric, MAX_FORMULA_TERMS, type Term } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { isMeasured, measureOf, metricsOf } from "./cards";
@@ -58,7 +58,7 @@ function TermFields({ card, known, term, set, toFormula }: TermProps) {
 }
 
 /** The keys of a card after one of its terms is renamed. */
-export function renamed({ formula = "", terms = {} }: Card, from: string, to: string): Partial<Card> {
+export function renameTerm({ formula = "", terms = {} }: Card, from: string, to: string): Partial<Card> {
   const rename = (name: string) => (name === from ? to : name);
   return {
     formula: formula.replaceAll(/\w+/g, rename),
@@ -77,7 +77,7 @@ function NameField({ card, change, name }: FormProps & { name: string }) {
     setStart(from);
     const isValid = /^[a-z_]\w*$/i.test(text) && (text === name || !Object.hasOwn(card.terms ?? {}, text));
     setInvalid(isValid ? undefined : text);
-    if (isValid) change(renamed(from.card, from.name, text));
+    if (isValid) change(renameTerm(from.card, from.name, text));
   };
   return (
     <TextField
@@ -139,7 +139,7 @@ function FormulaFields(props: FormProps) {
       <div className={style.inline}>
         <Button
           small
-          disabled={entries.length >= mostTerms}
+          disabled={entries.length >= MAX_FORMULA_TERMS}
           onClick={() => change({ terms: { ...terms, [free]: {} } })}
         >
           Add term

@@ -1,5 +1,5 @@
 // Chooses a period, what it is compared with, and a time zone.
-import type { Compare } from "../../../api/analytics/dashboards";
+import type { ComparisonPeriod } from "../../../api/analytics/dashboards";
 import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
 import { dayKey, now } from "../../../format/times";
 import { periods } from "./cards";
@@ -75,8 +75,8 @@ const comparisons = [
 interface CompareProps {
   /** A card follows its dashboard unless it has a value of its own. */
   ofCard?: boolean;
-  value: Compare | undefined;
-  set: (value: Compare | undefined) => void;
+  value: ComparisonPeriod | undefined;
+  set: (value: ComparisonPeriod | undefined) => void;
 }
 
 export const CompareField = ({ ofCard, value, set }: CompareProps) => (

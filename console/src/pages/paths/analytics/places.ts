@@ -1,11 +1,11 @@
 // Converts between cards and the addresses of Path Finder and Records.
-import { conditionOf, conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../routing";
-import { whereOf } from "../../../routing/conditions";
+import { parseCondition, conditionsOf, type PathMetric, type PathsRoute, type Route } from "../../../routing";
+import { parsePropertyConditions } from "../../../routing/conditions";
 import type { Card, CardRecords, Metric } from "../../../api/analytics/dashboards";
-import { dayKey, micros, parseDay } from "../../../format/times";
-import { finished, hasEmails, isTime } from "./cards";
+import { dayKey, toMicros, parseDay } from "../../../format/times";
+import { normaliseCard, hasEmails, isTime } from "./cards";
 
-export const figureMetrics: Record<PathFigure, Metric> = {
+export const figureMetrics: Record<PathMetric, Metric> = {
   customers: "paths",
   times: "events",
   ends: "drop_offs",
@@ -45,26 +45,30 @@ export function recordsBehind(
 }
 
 /** The rows and columns of a report in Explore, and whether it can be drawn as lines. */
-export function axesOf({ rows = "activity", columns = "month" }: PathsPlace) {
+export function axesOf({ rows = "activity", columns = "month" }: PathsRoute) {
   const across = columns === "none" ? undefined : columns;
   return { rows, columns: across, canDraw: isTime(across) || isTime(rows) };
 }
 
-function funnelOf(place: PathsPlace): Omit<Card, "title"> {
+function funnelOf(place: PathsRoute): Omit<Card, "title"> {
   // Older links omit a window of 30 days.
   const { step, mode = "window", within = "30d", funnel = "" } = place;
-  const keys = conditionOf(funnel);
+  const keys = parseCondition(funnel);
   const older = { steps: step, strict: mode === "strict", window: mode === "window" ? within : undefined };
-  return { ...(typeof keys === "object" ? (keys as Partial<Card>) : older), type: "funnel", where: whereOf(place) };
+  return {
+    ...(typeof keys === "object" ? (keys as Partial<Card>) : older),
+    type: "funnel",
+    where: parsePropertyConditions(place),
+  };
 }
 
-function figureOf(place: PathsPlace): Omit<Card, "title"> {
+function metricCardOf(place: PathsRoute): Omit<Card, "title"> {
   const { rows, columns, canDraw } = axesOf(place);
   const measured = {
     metric: figureMetrics[place.figure ?? "customers"],
     variable: place.variable,
     activities: place.count,
-    where: whereOf(place),
+    where: parsePropertyConditions(place),
   };
   if (place.as !== "drawing" || !canDraw) return { type: "pivot", wide: true, ...measured, by: rows, split: columns };
   return {
@@ -75,17 +79,20 @@ function figureOf(place: PathsPlace): Omit<Card, "title"> {
 }
 
 /** A page's conditions. Its first and last day stay dates, so that they are in the time zone of the card's own days. */
-function filterOf(place: PathsPlace): unknown[] {
+function filterOf(place: PathsRoute): unknown[] {
   const { where, since = "", until = "" } = place;
   // Invalid conditions become a filter, which the server rejects with an explanation.
-  const only = [...(place.only ?? []), ...(where === undefined || whereOf(place) ? [] : [JSON.stringify(where)])];
-  const [first, end] = [parseDay(since), parseDay(until, 1)].map((day) => day && dayKey(micros(day)));
+  const only = [
+    ...(place.only ?? []),
+    ...(where === undefined || parsePropertyConditions(place) ? [] : [JSON.stringify(where)]),
+  ];
+  const [first, end] = [parseDay(since), parseDay(until, 1)].map((day) => day && dayKey(toMicros(day)));
   const others = conditionsOf({ only, since: first ? undefined : since });
   return first || end ? [...others, { begun: { from: first, to: end } }] : others;
 }
 
 /** A funnel's period selects its first steps, whereas Explore follows the dates of the other views. */
-function timesOf(place: PathsPlace): Pick<Card, "filter" | "period" | "period_of"> {
+function cardTimeSettings(place: PathsRoute): Pick<Card, "filter" | "period" | "period_of"> {
   const { view, during, since, until } = place;
   if (view !== "funnel") return { filter: filterOf(place), period: during, period_of: during ? "events" : undefined };
   if (during) return { filter: filterOf(place), period: during };
@@ -94,8 +101,8 @@ function timesOf(place: PathsPlace): Pick<Card, "filter" | "period" | "period_of
 }
 
 /** The card that shows the same as a report or funnel in Path Finder. */
-export const cardOf = (title: string, place: PathsPlace): Card =>
-  finished({
+export const cardOf = (title: string, place: PathsRoute): Card =>
+  normaliseCard({
     title,
     paths: place.of,
     stages_of: place.stages,
@@ -104,7 +111,7 @@ export const cardOf = (title: string, place: PathsPlace): Card =>
     version: (place.stages && place.version) || undefined,
     details: place.stages !== undefined && place.details,
     hide: place.hide,
-    ...timesOf(place),
+    ...cardTimeSettings(place),
     goals: place.goal === undefined ? undefined : [place.goal],
-    ...(place.view === "funnel" ? funnelOf(place) : figureOf(place)),
+    ...(place.view === "funnel" ? funnelOf(place) : metricCardOf(place)),
   });

@@ -34,7 +34,7 @@ export function propertyLabel(property: string): string {
   return kind === "vars" ? name : `${name} (${kind})`;
 }
 
-const named = (group: string, value: string): Property => ({ value, label: propertyLabel(value), group });
+const toProperty = (group: string, value: string): Property => ({ value, label: propertyLabel(value), group });
 
 const pathsOf = (fields: readonly SignalField[]) =>
   [...new Set(fields.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => path))].toSorted();
@@ -81,11 +81,13 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
   const declared = Object.fromEntries(cards.flatMap((card) => Object.entries(card.variables ?? {})));
   const taken = [...variables, ...ofJourney];
   const all = [
-    ...(cards.some(hasEmails) ? emailFields : []).map((name) => named("Email fields", `event.${name}`)),
-    ...fields.map((path) => named("Event fields", `event.${fieldName(path)}`)),
-    ...pathsOf(catalogue?.attributes ?? []).map((path) => named("Customer attributes", `customer.${fieldName(path)}`)),
+    ...(cards.some(hasEmails) ? emailFields : []).map((name) => toProperty("Email fields", `event.${name}`)),
+    ...fields.map((path) => toProperty("Event fields", `event.${fieldName(path)}`)),
+    ...pathsOf(catalogue?.attributes ?? []).map((path) =>
+      toProperty("Customer attributes", `customer.${fieldName(path)}`),
+    ),
     ...useGroups(workspace),
-    ...taken.map((name) => named("Variables", `vars.${name}`)),
+    ...taken.map((name) => toProperty("Variables", `vars.${name}`)),
   ];
   for (const path of fields) {
     const from = fieldExpression("signal.data", path);
@@ -98,10 +100,15 @@ export function useProperties(workspace: string, cards: readonly Card[]): Proper
 }
 
 /** The properties that work without a declaration in the card. */
-export const undeclared = (properties: readonly Property[]) => properties.filter(({ from }) => from === undefined);
+export const undeclaredProperties = (properties: readonly Property[]) =>
+  properties.filter(({ from }) => from === undefined);
 
 /** A card's `variables`, with those that the properties in `used` need. */
-export function declaring(card: Card, used: readonly (string | undefined)[], properties: readonly Property[]) {
+export function withRequiredVariables(
+  card: Card,
+  used: readonly (string | undefined)[],
+  properties: readonly Property[],
+) {
   const needed = properties.flatMap(({ value, from }) =>
     from && used.includes(value) ? [[value.slice("vars.".length), from] as const] : [],
   );

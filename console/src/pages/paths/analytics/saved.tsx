@@ -1,21 +1,21 @@
 // The reports and funnels that were saved as views, side by side.
-import { go, Link, type WorkspaceRoute } from "../../../routing";
+import { navigate, Link, type WorkspaceRoute } from "../../../routing";
 import { usePathReports } from "../../../api/analytics/paths";
-import { buttonClass, Empty, Page, Panel, Shown } from "../../../components";
-import { rank } from "../choose";
-import { Begun } from "../conditions";
-import { suggested } from "../funnel";
+import { buttonClass, EmptyState, Page, Panel, ReadResult } from "../../../components";
+import { rankActivities } from "../choose";
+import { StartDateFilter } from "../conditions";
+import { suggestSteps } from "../funnel";
 import shared from "../paths.module.css";
 import { CardGrid } from "./grid";
 import { cardOf } from "./places";
 import { NewDashboard } from "./settings";
-import { type Saved, Tabs, useSavedReports } from "./tabs";
+import { type SavedReport, Tabs, useSavedReports } from "./tabs";
 
 /** The number of reports that one request computes. */
-const batch = 25;
+const REPORTS_PER_REQUEST = 25;
 
-function Reports({ workspace, saved }: { workspace: string; saved: readonly Saved[] }) {
-  const link = ({ name, place }: Saved) => <Link to={place}>{name}</Link>;
+function Reports({ workspace, saved }: { workspace: string; saved: readonly SavedReport[] }) {
+  const link = ({ name, place }: SavedReport) => <Link to={place}>{name}</Link>;
   return (
     <CardGrid
       workspace={workspace}
@@ -29,7 +29,7 @@ function Reports({ workspace, saved }: { workspace: string; saved: readonly Save
 }
 
 /** A funnel that was saved without steps has the ones that Path Finder suggests for its paths. */
-function Suggested({ name, place }: Saved) {
+function SuggestedFunnel({ name, place }: SavedReport) {
   const names = [
     "summary",
     "activities",
@@ -40,17 +40,20 @@ function Suggested({ name, place }: Saved) {
     "throughput",
   ] as const;
   return (
-    <Shown read={usePathReports(place, names)}>
+    <ReadResult read={usePathReports(place, names)}>
       {({ reports }) => (
-        <Reports workspace={place.workspace} saved={[{ name, place: { ...place, step: suggested(rank(reports)) } }]} />
+        <Reports
+          workspace={place.workspace}
+          saved={[{ name, place: { ...place, step: suggestSteps(rankActivities(reports)) } }]}
+        />
       )}
-    </Shown>
+    </ReadResult>
   );
 }
 
-const Nothing = () => (
+const NoSavedReports = () => (
   <Panel>
-    <Empty
+    <EmptyState
       title="No saved reports yet"
       action={
         <Link to={{ page: "paths", view: "figures" }} className={buttonClass({ look: "primary" })}>
@@ -59,7 +62,7 @@ const Nothing = () => (
       }
     >
       Reports and funnels that you save with the star at the top appear here for everyone.
-    </Empty>
+    </EmptyState>
   </Panel>
 );
 
@@ -69,30 +72,33 @@ export default function SavedReports({ place }: { place: Extract<WorkspaceRoute,
   return (
     <Page title="Analytics" named="Saved reports" actions={<NewDashboard workspace={workspace} />}>
       <Tabs place={place} />
-      <Shown read={read} lines={8}>
+      <ReadResult read={read} lines={8}>
         {(views) => {
-          if (views.length === 0) return <Nothing />;
+          if (views.length === 0) return <NoSavedReports />;
           const all = views.map((view) =>
             since || until ? { ...view, place: { ...view.place, since, until } } : view,
           );
           const stepless = all.filter((view) => view.place.view === "funnel" && view.place.step === undefined);
           const ready = all.filter((view) => !stepless.includes(view));
-          const starts = Array.from({ length: Math.ceil(ready.length / batch) }, (_, at) => at * batch);
+          const starts = Array.from(
+            { length: Math.ceil(ready.length / REPORTS_PER_REQUEST) },
+            (_, at) => at * REPORTS_PER_REQUEST,
+          );
           return (
             <>
               <div className={shared.controls}>
-                <Begun place={place} change={(next) => go({ ...place, ...next }, true)} />
+                <StartDateFilter place={place} change={(next) => navigate({ ...place, ...next }, true)} />
               </div>
               {starts.map((start) => (
-                <Reports key={start} workspace={workspace} saved={ready.slice(start, start + batch)} />
+                <Reports key={start} workspace={workspace} saved={ready.slice(start, start + REPORTS_PER_REQUEST)} />
               ))}
               {stepless.map((view) => (
-                <Suggested key={view.name} {...view} />
+                <SuggestedFunnel key={view.name} {...view} />
               ))}
             </>
           );
         }}
-      </Shown>
+      </ReadResult>
     </Page>
   );
 }

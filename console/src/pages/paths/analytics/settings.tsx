@@ -1,10 +1,10 @@
 // The dialogs that create a dashboard, change its settings and delete it.
 import { useState } from "react";
-import { go } from "../../../routing";
+import { navigate } from "../../../routing";
 import { isUnfinished } from "../../../routing/conditions";
-import { change } from "../../../api/core/client";
+import { callWrite } from "../../../api/core/client";
 import {
-  type Compare,
+  type ComparisonPeriod,
   type Dashboard,
   Dashboards,
   type Definition,
@@ -12,17 +12,17 @@ import {
   refreshDashboards,
   useDashboards,
 } from "../../../api/analytics/dashboards";
-import { Button, Decision, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
-import { bind } from "../../../components/submit";
+import { Button, ConfirmDialog, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
+import { bindInput } from "../../../components/submit";
 import { freeId, slug } from "../../../document/ids";
 import { myName } from "../../../format/me";
 import style from "./analytics.module.css";
-import { save } from "./edits";
+import { saveEdit } from "./edits";
 import { emailDashboard } from "./email-dashboard";
 import { optionsOf } from "./fields";
 import { FilterFields, titleProblem } from "./filters";
 import { CompareField, PeriodFields, ZoneField } from "./period";
-import { undeclared, useProperties } from "./properties";
+import { undeclaredProperties, useProperties } from "./properties";
 import { AddWhere, WhereRows } from "./where-fields";
 
 interface DialogProps {
@@ -33,13 +33,18 @@ interface DialogProps {
 }
 
 /** Creates a dashboard after the others, and opens it. */
-export async function create(workspace: string, all: readonly Dashboard[], title: string, content?: Definition) {
+export async function createDashboard(
+  workspace: string,
+  all: readonly Dashboard[],
+  title: string,
+  content?: Definition,
+) {
   const taken = all.map(({ name }) => name);
   const name = freeId(slug(title, "dashboard"), taken);
   const position = Math.max(0, ...all.map((one) => definitionOf(one).position ?? 0)) + 1;
   const text = `dashboard: ${JSON.stringify(name)}\n`;
-  await save(workspace, { text, revision: 0n }, { set: { title, position, period: "90d", ...content } });
-  go({ page: "analytics", name });
+  await saveEdit(workspace, { text, revision: 0n }, { set: { title, position, period: "90d", ...content } });
+  navigate({ page: "analytics", name });
 }
 
 /**
@@ -49,7 +54,9 @@ export async function create(workspace: string, all: readonly Dashboard[], title
 export function NewDashboard({ workspace }: { workspace: string }) {
   const all = useDashboards(workspace).data?.dashboards;
   const [isOpen, setOpen] = useState(false);
-  const { submit, busy, error } = useWrite(() => create(workspace, all ?? [], "Email performance", emailDashboard));
+  const { submit, busy, error } = useWrite(() =>
+    createDashboard(workspace, all ?? [], "Email performance", emailDashboard),
+  );
   const lacksEmails = all?.every((one) => definitionOf(one).cards.every(({ type }) => type !== "emails"));
   return (
     <>
@@ -70,12 +77,12 @@ export function NewDashboard({ workspace }: { workspace: string }) {
 function NameDialog({ workspace, all, close }: DialogProps) {
   const [title, setTitle] = useState("");
   return (
-    <Decision
+    <ConfirmDialog
       title="New dashboard"
       verb="Create dashboard"
       needs={title.trim() === "" ? ["a name"] : []}
       close={close}
-      act={() => create(workspace, all, title.trim())}
+      act={() => createDashboard(workspace, all, title.trim())}
       done="Dashboard created"
     >
       <TextField
@@ -83,9 +90,9 @@ function NameDialog({ workspace, all, close }: DialogProps) {
         label="Name"
         hint="Everyone who can view this workspace’s reports will see it."
         maxLength={100}
-        {...bind(title, setTitle)}
+        {...bindInput(title, setTitle)}
       />
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -102,12 +109,12 @@ export function Settings({
   const [title, setTitle] = useState(dashboard.title);
   const [period, setPeriod] = useState<string | undefined>(definition.period ?? "all");
   const [zone, setZone] = useState(definition.time_zone);
-  const [compare, setCompare] = useState<Compare | undefined>(
+  const [compare, setCompare] = useState<ComparisonPeriod | undefined>(
     definition.compare === "none" ? undefined : definition.compare,
   );
   const [place, setPlace] = useState(String(index));
   const [filters, setFilters] = useState(definition.filters ?? []);
-  const properties = undeclared(useProperties(workspace, definition.cards));
+  const properties = undeclaredProperties(useProperties(workspace, definition.cards));
   const [exclude, setExclude] = useState(definition.exclude ?? []);
   const known = { workspace, properties: properties.filter(({ value }) => !value.startsWith("vars.")) };
   const isIncomplete = exclude.some((one) => Object.values(one).some(isUnfinished));
@@ -122,18 +129,18 @@ export function Settings({
         : { exclude: exclude.length > 0 ? exclude : undefined };
     const isMoved = Number(place) !== index;
     const position = isMoved ? Number(place) + 1 : definition.position || undefined;
-    await save(workspace, dashboard, {
+    await saveEdit(workspace, dashboard, {
       set: { title: title.trim(), period, time_zone: zone, compare, position, ...changed, ...excluded },
     });
     if (isMoved) {
       const renumbered = others.map((other, at) => [other, at + (at < Number(place) ? 1 : 2)] as const);
       const moved = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
-      await Promise.all(moved.map(([other, to]) => save(workspace, other, { set: { position: to } })));
+      await Promise.all(moved.map(([other, to]) => saveEdit(workspace, other, { set: { position: to } })));
     }
-    go({ page: "analytics", name: dashboard.name }, true);
+    navigate({ page: "analytics", name: dashboard.name }, true);
   };
   return (
-    <Decision
+    <ConfirmDialog
       title="Dashboard settings"
       verb="Save settings"
       ready={!filters.some(titleProblem)}
@@ -142,13 +149,13 @@ export function Settings({
       act={act}
       done="Settings saved"
     >
-      <TextField data-first label="Name" maxLength={100} {...bind(title, setTitle)} />
+      <TextField data-first label="Name" maxLength={100} {...bindInput(title, setTitle)} />
       <div className={style.fields}>
         <PeriodFields label="Default period" value={period} set={setPeriod} />
         <ZoneField label="Default time zone" unset="Same as the workspace" value={zone} set={setZone} />
         <CompareField value={compare} set={setCompare} />
         {others.length > 0 && (
-          <SelectField label="Position" {...bind(place, setPlace)}>
+          <SelectField label="Position" {...bindInput(place, setPlace)}>
             <option value="0">First</option>
             {optionsOf(others.map((other, at) => [String(at + 1), `After ${other.title}`]))}
           </SelectField>
@@ -176,18 +183,18 @@ export function Settings({
           Delete dashboard…
         </Button>
       </div>
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
 export function DeleteDashboard({ workspace, dashboard, close }: Omit<DialogProps, "all"> & { dashboard: Dashboard }) {
   const act = async () => {
-    await change(Dashboards.method.delete, { workspace, name: dashboard.name, actor: myName() });
+    await callWrite(Dashboards.method.delete, { workspace, name: dashboard.name, actor: myName() });
     await refreshDashboards();
-    go({ page: "analytics" }, true);
+    navigate({ page: "analytics" }, true);
   };
   return (
-    <Decision
+    <ConfirmDialog
       danger
       title={`Delete ${dashboard.title}?`}
       verb="Delete dashboard"
@@ -196,6 +203,6 @@ export function DeleteDashboard({ workspace, dashboard, close }: Omit<DialogProp
       done="Dashboard deleted"
     >
       <p>Its cards and its email schedule are deleted for everyone. No customer data is affected.</p>
-    </Decision>
+    </ConfirmDialog>
   );
 }

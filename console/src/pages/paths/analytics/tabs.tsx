@@ -1,19 +1,19 @@
 // The pages of Analytics: each dashboard, the saved reports, and Explore.
-import { Link, type PathsPlace, type Route, type WorkspaceRoute } from "../../../routing";
+import { Link, type PathsRoute, type Route, type WorkspaceRoute } from "../../../routing";
 import { useDashboards } from "../../../api/analytics/dashboards";
-import { placeOf, useViewList } from "../../../api/workspaces/views";
+import { viewRoute, useViewList } from "../../../api/workspaces/views";
 import style from "./analytics.module.css";
 
-export interface Saved {
+export interface SavedReport {
   name: string;
-  place: PathsPlace & { workspace: string };
+  place: PathsRoute & { workspace: string };
 }
 
 /** The saved views that are reports or funnels. */
 export function useSavedReports(workspace: string) {
   const read = useViewList(workspace);
-  const data = read.data?.views.flatMap((view): Saved[] => {
-    const place = placeOf(workspace, view);
+  const data = read.data?.views.flatMap((view): SavedReport[] => {
+    const place = viewRoute(workspace, view);
     return place.page === "paths" &&
       !place.config &&
       !place.audience &&

@@ -2,9 +2,9 @@
 import type { Metric } from "../../../api/analytics/dashboards";
 import { SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { calendarUnits, hasSteps, isTime, models, partsOf, stepOf, type StepParts } from "./cards";
+import { calendarUnits, hasSteps, isTime, attributionModels, stepPartsOf, stepOf, type StepParts } from "./cards";
 import { PropertySelect, Select } from "./choosers";
-import { Activities, AmountField, axisOptions, type FormProps, optionsOf, Window } from "./fields";
+import { Activities, AmountField, axisOptions, type FormProps, optionsOf, TimeWindowField } from "./fields";
 import { FunnelFields } from "./funnel-fields";
 import { MeasureFields } from "./measure-fields";
 import { UnitFields } from "./unit-fields";
@@ -52,7 +52,7 @@ interface EventProps extends FormProps {
 }
 
 function EventFields({ card, known, change, label, step }: EventProps) {
-  const parts = partsOf(card[step]);
+  const parts = stepPartsOf(card[step]);
   const set = (next: Partial<StepParts>) => change({ [step]: stepOf({ ...parts, ...next }) });
   return (
     <fieldset className={`${style.event} ${style.fields}`} aria-label={label}>
@@ -135,9 +135,9 @@ function AttributionFields(props: FormProps) {
         value={card.model ?? "linear"}
         onChange={({ target }) => change({ model: target.value })}
       >
-        {optionsOf(models)}
+        {optionsOf(attributionModels)}
       </SelectField>
-      <Window label="Look back" value={card.window} set={(window) => change({ window })} />
+      <TimeWindowField label="Look back" value={card.window} set={(window) => change({ window })} />
       <AmountField
         label="Value of a conversion"
         none="None"
@@ -180,7 +180,7 @@ function EmailFields(props: FormProps) {
             value={card.activities}
             set={(activities) => change({ activities })}
           />
-          <Window
+          <TimeWindowField
             label="Time to purchase"
             none="Default: 7 days"
             value={card.window}

@@ -1,21 +1,27 @@
 // Edits conditions on properties: a list of values, a text or a range for each.
 import { isOperators } from "../../../routing/conditions";
-import { type Card, type Operators, useCards, type Wanted, type Where } from "../../../api/analytics/dashboards";
+import {
+  type Card,
+  type Operators,
+  useCards,
+  type MatchValue,
+  type PropertyConditions,
+} from "../../../api/analytics/dashboards";
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { sourceKeysOf } from "./cards";
 import { OpenSelect, PropertySelect } from "./choosers";
-import { type Known, optionsOf } from "./fields";
+import { type SourceVocabulary, optionsOf } from "./fields";
 import { propertyLabel } from "./properties";
 
 interface WhereProps {
   card: Card;
-  known: Pick<Known, "workspace" | "properties">;
-  value: Where | undefined;
-  set: (where: Where | undefined) => void;
+  known: Pick<SourceVocabulary, "workspace" | "properties">;
+  value: PropertyConditions | undefined;
+  set: (where: PropertyConditions | undefined) => void;
 }
 
-function wantedLabel(wanted: Wanted): string {
+function wantedLabel(wanted: MatchValue): string {
   if (isOperators(wanted)) {
     return "not" in wanted || "contains" in wanted
       ? JSON.stringify(wanted)
@@ -33,22 +39,22 @@ function useValues(workspace: string, card: Card, by: string): string[] {
 
 interface ValuesProps extends Pick<WhereProps, "card" | "known"> {
   property: string;
-  values: readonly Wanted[];
-  set: (values: Wanted[]) => void;
+  values: readonly MatchValue[];
+  set: (values: MatchValue[]) => void;
 }
 
 function Values({ card, known, property, values, set }: ValuesProps) {
   // The server offers text, but a file may have the same value as a number or a boolean.
   const chosen = new Set(values.map((one) => (typeof one === "object" ? one : String(one))));
   const offered = [...useValues(known.workspace, card, property), null].filter((one) => !chosen.has(one));
-  const add = (value: Wanted) => set([...new Set([...values, value])]);
+  const add = (value: MatchValue) => set([...new Set([...values, value])]);
   return (
     <div className={style.picked}>
       <OpenSelect
         label="Value"
         none={values.length === 0 ? "Choose a value…" : "Add another…"}
         value={undefined}
-        set={(json) => json && add(JSON.parse(json) as Wanted)}
+        set={(json) => json && add(JSON.parse(json) as MatchValue)}
         options={offered.map((one) => ({ value: JSON.stringify(one), label: wantedLabel(one) }))}
         prompt="Type a value…"
         typed={{ label: "Value", done: add }}
@@ -95,13 +101,19 @@ const operators = [
   ["range", "is a number"],
 ] as const;
 
-const only = (one: Where[string]): Operators => (isOperators(one) && Object.keys(one).length === 1 ? one : {});
+const singleOperator = (one: PropertyConditions[string]): Operators =>
+  isOperators(one) && Object.keys(one).length === 1 ? one : {};
 
 /** Takes a condition apart. One that the controls cannot express is shown as a single value. */
-function partsOf(wanted: Where[string]): { isNegated: boolean; values?: Wanted[]; text?: string; range?: Operators } {
-  const { not } = only(wanted);
+function splitCondition(wanted: PropertyConditions[string]): {
+  isNegated: boolean;
+  values?: MatchValue[];
+  text?: string;
+  range?: Operators;
+} {
+  const { not } = singleOperator(wanted);
   const [isNegated, inner] = not === undefined ? [false, wanted] : [true, not];
-  const text = only(inner).contains;
+  const text = singleOperator(inner).contains;
   if (text !== undefined) return { isNegated, text };
   if (isOperators(wanted) && !("not" in wanted || "contains" in wanted)) return { isNegated, range: wanted };
   return { isNegated, values: [inner].flat() };
@@ -112,8 +124,8 @@ export function WhereRows({ card, known, value = {}, set }: WhereProps) {
   const entries = Object.entries(value);
   return entries.map(([property, wanted], at) => {
     const label = known.properties.find((one) => one.value === property)?.label ?? propertyLabel(property);
-    const { isNegated, values, text, range } = partsOf(wanted);
-    const put = (next: Where[string], negates = isNegated) =>
+    const { isNegated, values, text, range } = splitCondition(wanted);
+    const put = (next: PropertyConditions[string], negates = isNegated) =>
       set({ ...value, [property]: negates ? { not: next } : next });
     const choose = (operator: string) =>
       put(

@@ -1,57 +1,57 @@
 // The editor of a path definition, as a form or as YAML, with a preview beside it.
 import { useId, useMemo, useState } from "react";
 import { Link, useCan, type WorkspaceRoute } from "../../../routing";
-import { call, change, refreshAll, useAnswer } from "../../../api";
+import { call, callWrite, refreshAll, useApiQuery } from "../../../api";
 import { Paths } from "../../../api/generated/sojourn/v1/paths_pb";
 import { usePathDefinitions } from "../../../api/analytics/paths";
 import {
   Button,
   buttonClass,
-  Choice,
-  Decision,
+  ChoiceGroup,
+  ConfirmDialog,
   Notice,
   Page,
   Panel,
-  Shown,
+  ReadResult,
   ErrorBox,
-  useWho,
+  useActorFields,
 } from "../../../components";
 import { Editor } from "../../../components/editor";
-import { Failed, refusal } from "../../../format/api-error";
+import { OperationError, localRefusal } from "../../../format/api-error";
 import style from "./definitions.module.css";
 import { DefinitionForm } from "./form";
 import * as model from "./model";
 import { Preview } from "./preview";
-import { type Draft, type Start, useDraft } from "./use-draft";
+import { type Draft, type InitialDraft, useDraft } from "./use-draft";
 
 const views = [
   ["form", "Form"],
   ["yaml", "YAML"],
 ] as const;
 
-const noRemarks = [] as const;
+const noProblems = [] as const;
 
 interface PublishProps {
-  start: Start;
+  start: InitialDraft;
   text: string;
   draft: Draft;
   close: () => void;
 }
 
-function Publish({ start: { workspace, name }, text, draft, close }: PublishProps) {
-  const who = useWho({ why: "What changed", optional: true });
+function PublishDialog({ start: { workspace, name }, text, draft, close }: PublishProps) {
+  const who = useActorFields({ why: "What changed", optional: true });
   const publish = async () => {
     // The server takes the name from the text, so a different one would replace another definition.
-    if (model.nameIn(text) !== name) {
+    if (model.definitionName(text) !== name) {
       const advice = `Correct any syntax errors in the YAML, and make sure that it says “paths: ${name}”.`;
-      throw new Failed(refusal(`The text does not define ${name}`, advice));
+      throw new OperationError(localRefusal(`The text does not define ${name}`, advice));
     }
-    await change(Paths.method.publishDefinition, { workspace, text, note: who.reason, actor: who.actor() });
+    await callWrite(Paths.method.publishDefinition, { workspace, text, note: who.reason, actor: who.actor() });
     await draft.published(text);
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Publish ${name}`}
       verb="Publish"
       needs={who.needs}
@@ -64,7 +64,7 @@ function Publish({ start: { workspace, name }, text, draft, close }: PublishProp
         signals.
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
@@ -87,7 +87,7 @@ function Conflict({ actor, draft }: { actor: string | undefined; draft: Draft })
   );
 }
 
-function Workbench({ start }: { start: Start }) {
+function Workbench({ start }: { start: InitialDraft }) {
   const { workspace, name, maySave } = start;
   const [{ text, base, saved, conflict, error, generation }, draft] = useDraft(start);
   const live = usePathDefinitions(workspace).data?.definitions.find((one) => one.name === name);
@@ -130,7 +130,7 @@ function Workbench({ start }: { start: Start }) {
       {conflict && <Conflict actor={conflict.theirs?.actor} draft={draft} />}
       {error && <ErrorBox error={error} again={() => void draft.save(true)} />}
       <div>
-        <Choice label="Editor" value={view} options={views} choose={setView} />
+        <ChoiceGroup label="Editor" value={view} options={views} choose={setView} />
       </div>
       <div className={style.columns}>
         <div className={style.stack}>
@@ -142,7 +142,7 @@ function Workbench({ start }: { start: Start }) {
                   ref={null}
                   initial={text}
                   label="Definition as YAML"
-                  remarks={noRemarks}
+                  remarks={noProblems}
                   onText={(current) => draft.edit(current.text)}
                   onCursor={() => undefined}
                   complete={() => Promise.resolve(undefined)}
@@ -163,9 +163,9 @@ function Workbench({ start }: { start: Start }) {
         </div>
         <Preview workspace={workspace} text={text} definition={definition} />
       </div>
-      {dialog === "publish" && <Publish start={start} text={text} draft={draft} close={close} />}
+      {dialog === "publish" && <PublishDialog start={start} text={text} draft={draft} close={close} />}
       {dialog === "discard" && (
-        <Decision
+        <ConfirmDialog
           title="Discard the draft"
           verb="Discard draft"
           danger
@@ -174,13 +174,13 @@ function Workbench({ start }: { start: Start }) {
           done="Discarded the draft"
         >
           <p>The draft is shared, so this also discards other people’s unpublished changes.</p>
-        </Decision>
+        </ConfirmDialog>
       )}
     </Page>
   );
 }
 
-async function load(workspace: string, name: string, signal: AbortSignal) {
+async function loadDefinition(workspace: string, name: string, signal: AbortSignal) {
   const [{ definitions }, { drafts }] = await Promise.all([
     call(Paths.method.listDefinitions, { workspace }, signal),
     call(Paths.method.listDefinitionDrafts, { workspace, name }, signal),
@@ -194,15 +194,19 @@ export default function DefinitionPage({ place }: { place: Extract<WorkspaceRout
   const { workspace, name, title } = place;
   const maySave = useCan("paths.draft");
   // Each visit reads afresh, since editing a cached draft would end in a conflict.
-  const read = useAnswer(["definition", workspace, name, useId()], (signal) => load(workspace, name, signal), {
-    every: false,
-  });
+  const read = useApiQuery(
+    ["definition", workspace, name, useId()],
+    (signal) => loadDefinition(workspace, name, signal),
+    {
+      every: false,
+    },
+  );
   if (!read.data) {
     return (
       <Page title={name} named={name}>
-        <Shown read={read} lines={8}>
+        <ReadResult read={read} lines={8}>
           {() => null}
-        </Shown>
+        </ReadResult>
       </Page>
     );
   }

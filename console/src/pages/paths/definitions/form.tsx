@@ -1,7 +1,7 @@
 // The form for a path definition: its stages, touchpoints, goal, ends and variables.
 import { useId, useState } from "react";
 import { fieldExpression, useCatalogue } from "../../../api/signals/catalogue";
-import { Button, Check, Chip, IconButton, Panel, Quiet, SelectField, TextField } from "../../../components";
+import { Button, Checkbox, Chip, IconButton, Panel, MutedText, SelectField, TextField } from "../../../components";
 import style from "./definitions.module.css";
 import * as model from "./model";
 
@@ -176,7 +176,7 @@ function Outcome({ definition, edit }: Props) {
         <fieldset className={style.ends}>
           <legend>End the path at</legend>
           {steps.map((name) => (
-            <Check
+            <Checkbox
               key={name}
               label={name}
               checked={endsAt.includes(name)}
@@ -185,7 +185,7 @@ function Outcome({ definition, edit }: Props) {
           ))}
         </fieldset>
       )}
-      <Check
+      <Checkbox
         label="Count repeats"
         hint="Otherwise, the same step several times in a row counts once."
         checked={keepsRepeats}
@@ -201,7 +201,7 @@ function Variables({ definition: { variables }, edit, known }: Props & { known: 
   const isTaken = variables.some((variable) => variable.name === name);
   return (
     <div className={style.fields}>
-      <Quiet>Reports can split paths by a variable, such as a plan, or sum it, such as revenue.</Quiet>
+      <MutedText>Reports can split paths by a variable, such as a plan, or sum it, such as revenue.</MutedText>
       {variables.map((variable) => (
         <div key={variable.name} className={style.variable}>
           <TextField
@@ -261,7 +261,9 @@ export function DefinitionForm({ workspace, definition, edit }: Props & { worksp
       </Panel>
       <Panel title="Stages">
         <div className={style.fields}>
-          <Quiet>A stage gives one name to several signals. If a signal matches several stages, the first wins.</Quiet>
+          <MutedText>
+            A stage gives one name to several signals. If a signal matches several stages, the first wins.
+          </MutedText>
           {definition.stages.map((stage, index) => (
             // Names change with each keystroke, so they cannot be keys.
             // oxlint-disable-next-line react/no-array-index-key

@@ -1,8 +1,8 @@
 // The path definitions of a workspace, including those that are only drafts.
 import { useState } from "react";
-import { go, Link, useCan, type WorkspaceRoute } from "../../../routing";
-import { recordsOf } from "../../../routing/records";
-import { change, refreshAll, useRead } from "../../../api";
+import { navigate, Link, useCan, type WorkspaceRoute } from "../../../routing";
+import { recordsRoute } from "../../../routing/records";
+import { callWrite, refreshAll, useRead } from "../../../api";
 import {
   DefinitionChange,
   type DefinitionDraft,
@@ -11,30 +11,30 @@ import {
 } from "../../../api/generated/sojourn/v1/paths_pb";
 import { usePathDefinitions, usePathReports } from "../../../api/analytics/paths";
 import {
-  AsCommand,
+  CliEquivalent,
   Button,
   buttonClass,
-  Check,
+  Checkbox,
   type Column,
-  Decision,
+  ConfirmDialog,
   Dialog,
   DialogForm,
-  Empty,
+  EmptyState,
   Page,
   Panel,
-  Quiet,
-  Shown,
-  Spoken,
+  MutedText,
+  ReadResult,
+  ScreenReaderText,
   Table,
   Tag,
   TextField,
   Time,
-  useWho,
+  useActorFields,
 } from "../../../components";
 import { slug } from "../../../document/ids";
-import { Failed, refusal } from "../../../format/api-error";
-import { many } from "../../../format/numbers";
-import { pathsOf } from "../names";
+import { OperationError, localRefusal } from "../../../format/api-error";
+import { pluralise } from "../../../format/numbers";
+import { describePathCount } from "../names";
 import style from "./definitions.module.css";
 
 interface Row {
@@ -51,12 +51,12 @@ interface RowDialogProps {
 
 function Records({ workspace, name }: { workspace: string; name: string }) {
   const { data, error } = usePathReports({ workspace, of: name }, ["totals"], {}, { every: false });
-  if (!data) return <Quiet>{error ? "Unavailable" : "Counting…"}</Quiet>;
+  if (!data) return <MutedText>{error ? "Unavailable" : "Counting…"}</MutedText>;
   const { totals } = data.reports;
   return (
     <>
-      <Link to={recordsOf({ of: name })}>{pathsOf(totals)}</Link>
-      {data.missingShards > 0 && <Quiet> (incomplete)</Quiet>}
+      <Link to={recordsRoute({ of: name })}>{describePathCount(totals)}</Link>
+      {data.missingShards > 0 && <MutedText> (incomplete)</MutedText>}
     </>
   );
 }
@@ -72,16 +72,16 @@ function LastChange({ live, draft }: Row) {
   );
 }
 
-function Switch({ workspace, row: { name, live }, close }: RowDialogProps) {
-  const who = useWho({ why: false });
+function ToggleDialog({ workspace, row: { name, live }, close }: RowDialogProps) {
+  const who = useActorFields({ why: false });
   const word = live?.active ? "off" : "on";
   const act = async () => {
     const wanted = live?.active ? DefinitionChange.DEACTIVATE : DefinitionChange.ACTIVATE;
-    await change(Paths.method.changeDefinition, { workspace, name, change: wanted, actor: who.actor() });
+    await callWrite(Paths.method.changeDefinition, { workspace, name, change: wanted, actor: who.actor() });
     void refreshAll();
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Turn ${word} ${name}`}
       verb={`Turn ${word}`}
       needs={who.needs}
@@ -95,35 +95,35 @@ function Switch({ workspace, row: { name, live }, close }: RowDialogProps) {
           : "Its signals will be recorded from now on, even for customers who aren’t in a journey."}
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function Delete({ workspace, row: { name, live, draft }, close }: RowDialogProps) {
-  const who = useWho({ why: false });
+function DeleteDialog({ workspace, row: { name, live, draft }, close }: RowDialogProps) {
+  const who = useActorFields({ why: false });
   const act = async () => {
     const request = { workspace, name, actor: who.actor() };
     try {
       if (draft) {
-        const { saved } = await change(Paths.method.putDefinitionDraft, {
+        const { saved } = await callWrite(Paths.method.putDefinitionDraft, {
           ...request,
           expectedRevision: draft.revision,
         });
         if (!saved)
-          throw new Failed(
-            refusal(
+          throw new OperationError(
+            localRefusal(
               "Someone has just changed the draft",
               "Nothing was deleted. Close this dialog and check their changes.",
             ),
           );
       }
-      if (live) await change(Paths.method.changeDefinition, { ...request, change: DefinitionChange.DELETE });
+      if (live) await callWrite(Paths.method.changeDefinition, { ...request, change: DefinitionChange.DELETE });
     } finally {
       void refreshAll();
     }
   };
   return (
-    <Decision
+    <ConfirmDialog
       title={`Delete ${name}`}
       verb={live ? "Delete definition" : "Delete draft"}
       danger
@@ -138,11 +138,11 @@ function Delete({ workspace, row: { name, live, draft }, close }: RowDialogProps
           : "This draft was never published, so no report uses it."}
       </p>
       {who.fields}
-    </Decision>
+    </ConfirmDialog>
   );
 }
 
-function New({ rows, close }: { rows: readonly Row[]; close: () => void }) {
+function NewDefinitionDialog({ rows, close }: { rows: readonly Row[]; close: () => void }) {
   const [typed, setTyped] = useState("");
   const title = typed.trim();
   const name = title === "" ? "" : slug(title, "paths");
@@ -152,7 +152,7 @@ function New({ rows, close }: { rows: readonly Row[]; close: () => void }) {
       <DialogForm
         onSubmit={(event) => {
           event.preventDefault();
-          go({ page: "definition", name, title: exists ? undefined : title });
+          navigate({ page: "definition", name, title: exists ? undefined : title });
         }}
         buttons={
           <>
@@ -219,12 +219,12 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
       title: "Recording",
       render: (row) =>
         row.live && (
-          <Check
+          <Checkbox
             role="switch"
             aria-checked={row.live.active}
             label={
               <>
-                <Spoken>Recording of {row.name}: </Spoken>
+                <ScreenReaderText>Recording of {row.name}: </ScreenReaderText>
                 {row.live.active ? "On" : "Off"}
               </>
             }
@@ -242,11 +242,11 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
         <span className={style.actions}>
           {row.live && (
             <Link to={{ page: "paths", of: row.name }} className={buttonClass({ small: true })}>
-              View paths<Spoken> of {row.name}</Spoken>
+              View paths<ScreenReaderText> of {row.name}</ScreenReaderText>
             </Link>
           )}
           <Button small needs={row.live ? "paths.publish" : "paths.draft"} onClick={() => setDeleting(row)}>
-            Delete…<Spoken> {row.name}</Spoken>
+            Delete…<ScreenReaderText> {row.name}</ScreenReaderText>
           </Button>
         </span>
       ),
@@ -256,7 +256,7 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
     <Page
       title="Path definitions"
       named="Path definitions"
-      beside={rows.length > 0 && many(rows.length, "definition")}
+      beside={rows.length > 0 && pluralise(rows.length, "definition")}
       actions={
         <>
           {canImport && (
@@ -271,23 +271,23 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
       }
     >
       <Panel flush>
-        <Shown read={read}>
+        <ReadResult read={read}>
           {() =>
             rows.length === 0 ? (
-              <Empty title="No path definitions yet">
+              <EmptyState title="No path definitions yet">
                 A path definition chooses the signals to analyse, groups them into stages and sets a goal. It applies to
                 past signals too, and needs no journey.
-              </Empty>
+              </EmptyState>
             ) : (
               <Table caption="Path definitions" columns={columns} rows={rows} keyOf={({ name }) => name} />
             )
           }
-        </Shown>
+        </ReadResult>
       </Panel>
-      <AsCommand>sojourn path list</AsCommand>
-      {creating && <New rows={rows} close={() => setCreating(false)} />}
-      {switching && <Switch workspace={workspace} row={switching} close={() => setSwitching(undefined)} />}
-      {deleting && <Delete workspace={workspace} row={deleting} close={() => setDeleting(undefined)} />}
+      <CliEquivalent>sojourn path list</CliEquivalent>
+      {creating && <NewDefinitionDialog rows={rows} close={() => setCreating(false)} />}
+      {switching && <ToggleDialog workspace={workspace} row={switching} close={() => setSwitching(undefined)} />}
+      {deleting && <DeleteDialog workspace={workspace} row={deleting} close={() => setDeleting(undefined)} />}
     </Page>
   );
 }

@@ -13,7 +13,7 @@ variables:
 ends: { at: [paid] }
 `;
 
-function edited(from: string, ...edits: ((definition: model.Definition) => model.Edit)[]): string {
+function applyEdits(from: string, ...edits: ((definition: model.Definition) => model.Edit)[]): string {
   return edits.reduce((now, edit) => {
     const definition = model.read(now);
     if (!definition) throw new Error(`The form cannot read:\n${now}`);
@@ -23,7 +23,7 @@ function edited(from: string, ...edits: ((definition: model.Definition) => model
 
 test("a definition can be built from nothing", () => {
   const stage = { name: "2024", trigger: "on", signals: [], within: "", where: "" } satisfies model.Stage;
-  const built = edited(
+  const built = applyEdits(
     model.starter("shop", "Shop: EU"),
     () => model.addStage("2024"),
     () => model.setSignals(0, stage, ["shop.*"]),
@@ -41,7 +41,7 @@ test("a definition can be built from nothing", () => {
 
 test("renaming a stage keeps its references and the comments", () => {
   const names = ["", "w", "won"].map((name) => (now: model.Definition) => model.renameStage(now, 1, name));
-  const renamed = edited(text, ...names, () => model.setVariable("amount", "signal.data.total"));
+  const renamed = applyEdits(text, ...names, () => model.setVariable("amount", "signal.data.total"));
   expect(parse(renamed)).toMatchObject({
     goal: "won",
     ends: { at: ["won"] },
@@ -53,15 +53,15 @@ test("renaming a stage keeps its references and the comments", () => {
 
 test("typing past another stage's name does not take its references", () => {
   const names = ["paid", "paid late"].map((name) => (now: model.Definition) => model.renameStage(now, 0, name));
-  expect(parse(edited(text, ...names))).toMatchObject({ goal: "paid", ends: { at: ["paid"] } });
+  expect(parse(applyEdits(text, ...names))).toMatchObject({ goal: "paid", ends: { at: ["paid"] } });
 });
 
 test("removing a stage removes its references", () => {
-  const left = parse(edited(text, (now) => model.removeStage(now, 1))) as object;
+  const left = parse(applyEdits(text, (now) => model.removeStage(now, 1))) as object;
   expect(Object.keys(left)).toEqual(["paths", "stages", "variables"]);
 });
 
-test("the form declines what it cannot show", () => {
+test("the form rejects definitions that it cannot represent", () => {
   for (const other of ["paths: [", "- a", "stages: applied", "title: { a: b }", "goal: &a b\ntitle: *a"]) {
     expect(model.read(other), other).toBeUndefined();
   }

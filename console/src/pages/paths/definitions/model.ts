@@ -26,18 +26,18 @@ export interface Definition {
 type Key = string | number;
 export type Edit = (document: Document) => void;
 
-class Unsupported extends Error {}
+class UnsupportedShapeError extends Error {}
 
 function textOf(value: unknown): string {
   if (value === undefined || value === null) return "";
   if (typeof value === "string") return value;
   if (typeof value === "number" || typeof value === "boolean") return String(value);
-  throw new Unsupported();
+  throw new UnsupportedShapeError();
 }
 
 function fieldsOf(value: unknown): Record<string, unknown> {
   if (value === undefined || value === null) return {};
-  if (typeof value !== "object" || Array.isArray(value)) throw new Unsupported();
+  if (typeof value !== "object" || Array.isArray(value)) throw new UnsupportedShapeError();
   return value as Record<string, unknown>;
 }
 
@@ -80,7 +80,7 @@ export function read(text: string): Definition | undefined {
     };
   } catch (error) {
     // The parser reports an alias as a ReferenceError.
-    if (error instanceof Unsupported || error instanceof ReferenceError) return undefined;
+    if (error instanceof UnsupportedShapeError || error instanceof ReferenceError) return undefined;
     throw error;
   }
 }
@@ -179,7 +179,7 @@ export const setVariable =
   };
 
 /** The name under which the server would publish a text. */
-export function nameIn(text: string): unknown {
+export function definitionName(text: string): unknown {
   const document = parseDocument(text);
   return document.errors.length === 0 ? document.get("paths") : undefined;
 }

@@ -1,16 +1,16 @@
 // Applies the definition being edited to the recorded signals.
-import { useSettled } from "../../../api";
+import { useDebounced } from "../../../api";
 import type { Reports, Variant } from "../../../api/path-reports";
 import { usePathReports } from "../../../api/analytics/paths";
-import { type Column, Empty, Notice, Panel, Quiet, Shown, Table } from "../../../components";
-import { many, number } from "../../../format/numbers";
-import { namesOf, pathsOf, portion } from "../names";
+import { type Column, EmptyState, Notice, Panel, MutedText, ReadResult, Table } from "../../../components";
+import { pluralise, formatNumber } from "../../../format/numbers";
+import { activityNames, describePathCount, formatShare } from "../names";
 import { Step, Steps } from "../steps";
 import style from "./definitions.module.css";
 import type { Definition } from "./model";
 
 const reports = ["totals", "activities", "variants"] as const;
-const pause = 500;
+const PREVIEW_DELAY_MS = 500;
 
 function Result({
   totals,
@@ -20,16 +20,16 @@ function Result({
 }: Pick<Reports, (typeof reports)[number]> & { stages: string[] }) {
   if (totals.cases === 0) {
     return (
-      <Empty title="No recorded signals match">
+      <EmptyState title="No recorded signals match">
         Signals that no journey or definition uses yet are recorded once you publish.
-      </Empty>
+      </EmptyState>
     );
   }
   const counts = new Map(Object.entries(activities));
   // Stages that no path reaches are listed too, because that is usually a mistake.
   const steps = [...new Set([...stages, ...counts.keys()])];
-  const names = namesOf(steps);
-  const share = (count: number) => `${number(count)} (${portion(count, totals.cases)})`;
+  const names = activityNames(steps);
+  const share = (count: number) => `${formatNumber(count)} (${formatShare(count, totals.cases)})`;
   const stepColumns: Column<string>[] = [
     { key: "step", title: "Step", main: true, render: (name) => <Step name={name} names={names} /> },
     { key: "paths", title: "Paths", number: true, render: (name) => share(counts.get(name)?.cases ?? 0) },
@@ -46,8 +46,8 @@ function Result({
   return (
     <div className={style.fields}>
       <p role="status">
-        {pathsOf(totals)} · {many(totals.events, "event")}
-        {totals.converted !== undefined && ` · ${portion(totals.converted, totals.cases)} converted`}
+        {describePathCount(totals)} · {pluralise(totals.events, "event")}
+        {totals.converted !== undefined && ` · ${formatShare(totals.converted, totals.cases)} converted`}
       </p>
       <Table caption="Steps" columns={stepColumns} rows={steps} keyOf={(name) => name} />
       <Table
@@ -68,18 +68,20 @@ interface Props {
 }
 
 export function Preview({ workspace, text, definition }: Props) {
-  const settled = useSettled(text, pause);
+  const settled = useDebounced(text, PREVIEW_DELAY_MS);
   const isBlank = text.trim() === "" || (definition?.stages.length === 0 && definition.touchpoints.length === 0);
   const options = { keep: 2, when: !isBlank && settled === text };
   const read = usePathReports({ workspace, text: settled }, reports, { variants_top: 5 }, options);
   const problem = read.error?.fields[0]?.description;
   const stages = definition?.stages.map(({ name }) => name) ?? [];
   return (
-    <Panel title="Preview" beside={<Quiet>From recorded signals</Quiet>}>
+    <Panel title="Preview" beside={<MutedText>From recorded signals</MutedText>}>
       {isBlank ? (
-        <Empty title="Nothing to preview yet">Add a stage or a touchpoint to see the paths that it produces.</Empty>
+        <EmptyState title="Nothing to preview yet">
+          Add a stage or a touchpoint to see the paths that it produces.
+        </EmptyState>
       ) : problem === undefined ? (
-        <Shown read={read}>{(data) => <Result {...data.reports} stages={stages} />}</Shown>
+        <ReadResult read={read}>{(data) => <Result {...data.reports} stages={stages} />}</ReadResult>
       ) : (
         <Notice tone="warn">
           <b>The definition is not valid yet</b>

@@ -1,13 +1,13 @@
 // The text being edited, saved as the definition's shared draft shortly after each change.
 import { useEffect, useState, useSyncExternalStore } from "react";
-import { change } from "../../../api/core/client";
+import { callWrite } from "../../../api/core/client";
 import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
-import { type ApiError, Failed } from "../../../format/api-error";
+import { type ApiError, OperationError } from "../../../format/api-error";
 import { myName } from "../../../format/me";
 
-const pause = 800;
+const SAVE_DELAY_MS = 800;
 
-export interface Start {
+export interface InitialDraft {
   workspace: string;
   name: string;
   /** The live text or, for a new definition, the starter. A draft that equals it is deleted. */
@@ -16,7 +16,7 @@ export interface Start {
   maySave: boolean;
 }
 
-interface State {
+interface DraftState {
   text: string;
   base: string;
   /** The text that the server has, as a draft or as the base. */
@@ -29,13 +29,13 @@ interface State {
 }
 
 export class Draft {
-  state: State;
+  state: DraftState;
   private revision: bigint;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private saving = Promise.resolve();
   private readonly listeners = new Set<() => void>();
 
-  constructor(private readonly start: Start) {
+  constructor(private readonly start: InitialDraft) {
     const text = start.draft?.text ?? start.base;
     this.state = { text, base: start.base, saved: text, generation: 0 };
     this.revision = start.draft?.revision ?? 0n;
@@ -46,7 +46,7 @@ export class Draft {
     return () => void this.listeners.delete(listener);
   };
 
-  private update(next: Partial<State>) {
+  private update(next: Partial<DraftState>) {
     this.state = { ...this.state, ...next };
     for (const listener of this.listeners) listener();
   }
@@ -54,7 +54,7 @@ export class Draft {
   edit(text: string) {
     this.update({ text });
     clearTimeout(this.timer);
-    this.timer = setTimeout(() => void this.save(), pause);
+    this.timer = setTimeout(() => void this.save(), SAVE_DELAY_MS);
   }
 
   /** Saves one after another, because each save needs the revision of the one before. */
@@ -71,7 +71,7 @@ export class Draft {
     const sent = text === base ? "" : text;
     try {
       const request = { workspace, name, text: sent, expectedRevision: this.revision, actor: myName() };
-      const { saved: isSaved, draft } = await change(Paths.method.putDefinitionDraft, request);
+      const { saved: isSaved, draft } = await callWrite(Paths.method.putDefinitionDraft, request);
       // After a save whose outcome was unknown, the other draft may be our own.
       if (isSaved || draft?.text === sent) {
         this.revision = draft?.revision ?? 0n;
@@ -80,7 +80,7 @@ export class Draft {
         this.update({ conflict: { theirs: draft }, error: undefined });
       }
     } catch (thrown) {
-      if (!(thrown instanceof Failed)) throw thrown;
+      if (!(thrown instanceof OperationError)) throw thrown;
       this.update({ error: thrown.apiError });
     }
   }
@@ -106,7 +106,7 @@ export class Draft {
   }
 }
 
-export function useDraft(start: Start): [State, Draft] {
+export function useDraft(start: InitialDraft): [DraftState, Draft] {
   const [draft] = useState(() => new Draft(start));
   const state = useSyncExternalStore(draft.subscribe, () => draft.state);
   const isUnsaved = start.maySave && state.text !== state.saved;
