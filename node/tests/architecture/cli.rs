@@ -48,13 +48,13 @@ fn imports() -> Imports {
 }
 
 #[test]
-fn grouped_imports_are_found() {
+fn the_import_scanner_finds_names_in_grouped_imports() {
     let code = "use crate::{a, b::{c, d},\n e}; crate::f::g(h, i);";
     assert_eq!(names_after("crate::", code), ["a", "b", "e", "f"]);
 }
 
 #[test]
-fn no_modules_import_each_other() {
+fn cli_modules_have_no_import_cycles() {
     let mut left = imports();
     assert!(left["journey"].contains("json"), "{left:?}");
     // A module in a cycle both imports and is imported by another. Remove the rest.
@@ -120,7 +120,7 @@ fn every_example_is_in_the_reference() {
 }
 
 #[test]
-fn one_verb_works_for_each_operation() {
+fn a_command_with_a_nonstandard_verb_has_the_standard_one_as_an_alias() {
     let root = CommandLine::command();
     let mut open = vec![&root];
     while let Some(group) = open.pop() {

@@ -331,7 +331,7 @@ fn every_alert_rule_is_documented_and_tested() {
 }
 
 #[test]
-fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
+fn every_metric_in_the_monitoring_guide_dashboard_and_alert_rules_exists() {
     let sources: String = files(&root().join("node"), &[".rs"])
         .iter()
         .filter(|path| path.to_string_lossy().contains("/src/"))

@@ -46,7 +46,7 @@ fn every_package_has_access_control_and_the_default_ports() {
 }
 
 #[test]
-fn the_unit_waits_for_a_clean_stop_and_does_not_restart_in_vain() {
+fn the_systemd_unit_waits_for_a_clean_stop_and_does_not_restart_after_permanent_errors() {
     let unit = read("packaging/systemd/sojourn.service");
     let setting = |key: &str| {
         unit.lines()

@@ -158,7 +158,7 @@ fn commands(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command)
 
 /// With `SOJOURN_KEEP=NAME`, this version's API and commands are saved for later releases.
 #[test]
-fn this_version_can_be_recorded() {
+fn the_current_api_and_commands_can_be_recorded_as_a_baseline() {
     let mut root = CommandLine::command();
     root.build();
     let mut lines = BTreeSet::new();

@@ -18,7 +18,7 @@ fn cargo(folder: &Path) -> Command {
 }
 
 #[test]
-fn without_the_commands_the_sdk_is_small() {
+fn the_sdk_without_cli_commands_stays_within_its_dependency_limit() {
     let tree = cargo(&root().join("client"))
         .args(["tree", "--no-default-features", "-e", "normal,build"])
         .args(["--prefix", "none"])
@@ -34,7 +34,7 @@ fn without_the_commands_the_sdk_is_small() {
 /// This tests the last commit rather than the working tree, as a git URL does.
 #[test]
 #[ignore = "slow: compiles the SDK twice"]
-fn the_program_compiles_from_git_with_and_without_the_commands() {
+fn the_sdk_example_compiles_from_git_with_and_without_default_features() {
     let page = read("docs/reference/rust-sdk.md");
     let needs = &blocks(&page, "toml")[0].text;
     let program = &blocks(&page, "rust")[0].text;

@@ -36,11 +36,11 @@ fn time(text: &str) -> Option<String> {
 
 /// Replaces the characters that XML forbids with U+FFFD.
 pub(super) fn for_xml(text: &str) -> Cow<'_, str> {
-    let to_error = |c: char| {
+    let is_forbidden = |c: char| {
         c < ' ' && !matches!(c, '\t' | '\n' | '\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
     };
-    if text.contains(to_error) {
-        Cow::Owned(text.replace(to_error, "\u{fffd}"))
+    if text.contains(is_forbidden) {
+        Cow::Owned(text.replace(is_forbidden, "\u{fffd}"))
     } else {
         Cow::Borrowed(text)
     }

@@ -27,7 +27,7 @@ async fn sends(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
+async fn liquid_tags_in_a_level_8_journey_stay_literal_until_it_is_edited() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::new(with_relay(Setup::default(), &relay.url()))?;
     tar::Archive::new(GzDecoder::new(EARLIER)).unpack(server.data())?;
@@ -104,7 +104,7 @@ async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
+async fn mail_relay_tags_are_rejected_only_at_feature_level_9() -> Result<()> {
     const JOURNEY: &str = include_str!("fixtures/programs/relay.yaml");
     const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
     for (release, is_refused) in [("0.2.0", false), ("0.3.0", true)] {

@@ -188,8 +188,7 @@ impl<'a> Linker<'a> {
     }
 
     /// Updates the activity summaries of both records in a merge, and the audiences of the
-    /// offered
-    /// record.
+    /// offered record.
     async fn prepare_merge(&mut self, offer: &mut stored::Offer) -> Result<(), Reply> {
         let into = offer.freeze.as_ref().and_then(|freeze| freeze.into.as_ref());
         // Read no history for an offer that will be refused. Two records offered to each other

@@ -48,7 +48,7 @@ fn waiting_after(changes: Vec<Change>) -> Vec<String> {
 }
 
 #[test]
-fn definitions_keep_waiting_after_a_start_a_release_and_a_new_url() {
+fn starting_or_releasing_the_cluster_or_renewing_a_hook_url_leaves_definitions_undecided() {
     let changes = vec![hold(true), Change::BeginRestored(true), hold(false), save_hook(1)];
     assert_eq!(waiting_after(changes), ["pay", "crm", "vendor"]);
 }

@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let text = "CgAKAggBChEI__8DEgsI8ratj73zmAMQAg";
         let token = Protobuf::<AuditCursor>::decode(text).unwrap();
         assert_eq!(Vec::from_iter(token.0.chains.keys().copied()), [0, 1, CATALOG]);

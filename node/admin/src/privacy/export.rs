@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_tokens_keep_their_released_text() {
+    fn page_token_encoding_matches_earlier_releases() {
         let token = |cursor: &str| Token {
             links: Hex(0x77338955e20cc5eb),
             number: 1,

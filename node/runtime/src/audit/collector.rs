@@ -178,7 +178,7 @@ pub async fn flush(api: &ApiContext) -> Result<(), Status> {
                 && row.count > appended.count
             {
                 row.at = clock::wall().0;
-                row.count = row.count - appended.count;
+                row.count -= appended.count;
                 waiting.rows.insert(key.clone(), row);
             }
         }
