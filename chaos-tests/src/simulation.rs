@@ -218,7 +218,8 @@ impl Simulation {
         self.check_closed_groups();
     }
 
-    /// Reopens the groups that closed because of a known race, and reports other unexpected closures.
+    /// Reopens the groups that closed because of a known race, and reports other unexpected
+    /// closures.
     fn check_closed_groups(&mut self) {
         for (node, group, reason) in self.record.take_closed() {
             let expected = self.nodes.get(&node).is_none_or(|n| {

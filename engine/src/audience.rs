@@ -2,14 +2,14 @@
 //! current definitions.
 //!
 //! The rules are in [`sojourn_journey::customers::audience`]. `actors::customer` decides the
-//! changes, [`crate::shard::audiences`] counts them, and `owner` re-evaluates records when a
-//! definition changes or time affects their memberships.
+//! changes, [`crate::shard::replica::audiences`] counts them, and `owner` re-evaluates records when
+//! a definition changes or time affects their memberships.
 
 use crate::past::Reading;
-use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
-use crate::shard::read::ReadError;
-use crate::shard::scan::{self, Detail};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::ReadError;
+use crate::shard::queries::scan::{self, Detail};
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::{Audiences, Fill, Key};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;

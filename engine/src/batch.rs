@@ -23,7 +23,7 @@ pub mod selection;
 
 use crate::limits;
 use crate::owner::Shard;
-use crate::shard::proposer;
+use crate::shard::leader::proposer;
 use sojourn_proto::stored::{self, batch_step::Step};
 use sojourn_proto::v1::{BatchCounts, BatchOutcome, BatchReason};
 use std::cmp::Reverse;

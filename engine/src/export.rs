@@ -14,11 +14,11 @@ pub(crate) use rows::cause_word;
 pub use rows::columns;
 
 use crate::messages;
-use crate::shard::context::ShardContext;
-use crate::shard::customer::Slot;
 use crate::shard::decision::Decision;
-use crate::shard::read::{ReadError, Replica, records_while};
-use crate::shard::scan;
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::{ReadError, Replica, records_while};
+use crate::shard::queries::scan;
+use crate::shard::replica::customer::Slot;
 use prost::Message;
 use sojourn_proto::v1::{self, ExportTable};
 

@@ -13,9 +13,9 @@ use crate::limits;
 use crate::linking::{Answer, Step};
 use crate::messages::SENT_SIGNAL;
 use crate::request::{CustomerKey, Input, Reply};
-use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
-use crate::shard::read::ReadError;
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::ReadError;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_cluster::Executor;
 use sojourn_journey::customers::activity::{
     Activity, Collector, NO_DATA, Occurrences, Summary, Watchers,

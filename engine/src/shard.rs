@@ -1,5 +1,5 @@
-//! One shard on this node: its replicated [`state`], and the path of a decision from the
-//! [`proposer`] to [`apply`].
+//! One shard on this node: its replicated [`replica::state`], and the path of a decision from the
+//! [`leader::proposer`] to [`replica::apply`].
 
 // Three checks ensure that a decision is applied only to the state that it was made on. First, it
 // names the customer's previous decision (`apply`). Second, it is valid only in a log entry from
@@ -9,20 +9,7 @@
 
 pub mod decision;
 pub mod env;
-mod leader;
-mod queries;
+pub mod leader;
+pub mod queries;
 pub mod receipt;
-mod replica;
-
-pub(crate) use leader::transition_counts;
-pub use leader::{confirm, context, lag, outlet, pace, pending, proposer};
-pub use queries::{
-    census, filter, indexes, journal, read, read_backfill, read_links, read_stages, read_visits,
-    scan,
-};
-pub(crate) use queries::{read_pages, remembered};
-use replica::verify_history;
-pub use replica::{
-    apply, audiences, awake, buckets, checkpoint, customer, machine, retention, send_log, state,
-    traces,
-};
+pub mod replica;

@@ -12,10 +12,10 @@ mod state;
 
 use crate::convert::Unreadable;
 use crate::limits::WHOLE_TRACE;
-use crate::shard::customer::{Slot, messages as packed_states};
-use crate::shard::read::{ReadError, Replica};
-use crate::shard::read_pages::{Page, Pass, Taken, page};
-use crate::shard::remembered::Names;
+use crate::shard::queries::read::{ReadError, Replica};
+use crate::shard::queries::read_pages::{Page, Pass, Taken, page};
+use crate::shard::queries::remembered::Names;
+use crate::shard::replica::customer::{Slot, messages as packed_states};
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;

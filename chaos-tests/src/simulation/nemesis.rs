@@ -153,7 +153,8 @@ impl Simulation {
         }
     }
 
-    /// May make a log, history store or checkpoint store fail, and repairs checkpoint stores when due.
+    /// May make a log, history store or checkpoint store fail, and repairs checkpoint stores when
+    /// due.
     fn inject_store_failures(&mut self, now: u64) {
         if self.outage_happens(self.plan.disks) {
             let id = self.some_node();

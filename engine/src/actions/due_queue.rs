@@ -5,7 +5,7 @@ use crate::hashing::HashMap;
 use sojourn_journey::data::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The time that [`crate::shard::customer::due`] returns for work that is due immediately.
+/// The time that [`crate::shard::replica::customer::due`] returns for work that is due immediately.
 pub(super) const AT_ONCE: Time = Time(i64::MIN);
 
 /// Hashes of customers, each at most once.

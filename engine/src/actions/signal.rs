@@ -8,7 +8,7 @@ use crate::erasure::late::met_erasure;
 use crate::linking::Records;
 use crate::request::{CustomerKey, Input, Reply};
 use crate::shard::decision::Decision;
-use crate::shard::read;
+use crate::shard::queries::read;
 use futures::future::BoxFuture;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;

@@ -6,7 +6,7 @@
 //! counts.
 
 use crate::request::{CustomerKey, ExecutionKey};
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer};
 use sojourn_journey::data::identifier::{ExecutionId, Origin};

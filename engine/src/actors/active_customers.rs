@@ -10,8 +10,8 @@ use super::session::Session;
 use crate::request::{
     CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
 };
-use crate::shard::customer::DecisionId;
-use crate::shard::state::idle_before;
+use crate::shard::replica::customer::DecisionId;
+use crate::shard::replica::state::idle_before;
 use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};

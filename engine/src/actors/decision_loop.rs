@@ -5,7 +5,7 @@ use super::active_customers::{ActiveCustomers, Turn};
 use super::customer::AwakeCustomer;
 use super::node::Failures;
 use crate::bugs;
-use crate::shard::apply::panic_text;
+use crate::shard::replica::apply::panic_text;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use std::panic::AssertUnwindSafe;

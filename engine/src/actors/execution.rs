@@ -13,7 +13,7 @@ pub use sojourn_journey::customers::turn::{Decided, MigrationTarget};
 pub use spares::ExecutionActors;
 
 use crate::request::Input;
-use crate::shard::apply::panic_text;
+use crate::shard::replica::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn;

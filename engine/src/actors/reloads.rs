@@ -1,9 +1,9 @@
 //! Reads evicted customers from history in small batches, because waking a blocking thread costs
 //! more than one read.
 
-use crate::shard::context::ShardContext;
-use crate::shard::customer::Bucket;
-use crate::shard::read::{self, ReadError};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::Bucket;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::sync::Arc;

@@ -3,10 +3,10 @@
 use super::execution::ExecutionActors;
 use super::reloads::Reloads;
 use crate::clock::trust::NEGLIGIBLE;
-use crate::shard::confirm::Confirm;
-use crate::shard::context::ShardContext;
-use crate::shard::customer::DecisionId;
-use crate::shard::proposer::Proposal;
+use crate::shard::leader::confirm::Confirm;
+use crate::shard::leader::context::ShardContext;
+use crate::shard::leader::proposer::Proposal;
+use crate::shard::replica::customer::DecisionId;
 use ractor::ActorCell;
 use sojourn_journey::data::time::Time;
 use std::sync::Arc;

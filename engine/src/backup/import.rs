@@ -3,9 +3,9 @@
 use super::each_part;
 use crate::catalog::CatalogDecoder;
 use crate::history::{Keep, Store};
-use crate::shard::apply::panic_text;
 use crate::shard::env::ShardEnv;
-use crate::shard::machine::ShardMachine;
+use crate::shard::replica::apply::panic_text;
+use crate::shard::replica::machine::ShardMachine;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Machine, Position};
 use sojourn_journey::data::time::Span;

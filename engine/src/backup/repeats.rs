@@ -7,7 +7,7 @@ use crate::actions::signal;
 use crate::history::{Record, Store, id_hash};
 use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::decision::Decision;
-use crate::shard::machine::ShardMachine;
+use crate::shard::replica::machine::ShardMachine;
 use sojourn_cluster::ring::shard_of;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::{ActionOutcome, EventKind};

@@ -2,12 +2,12 @@
 //! functions here block.
 
 use crate::erasure::{RecordId, tombstone};
-use crate::shard::apply::apply;
-use crate::shard::customer::{CustomerState, DecisionId};
 use crate::shard::decision::Decision;
-use crate::shard::machine::ShardMachine;
-use crate::shard::read;
-use crate::shard::state::Verdict;
+use crate::shard::queries::read;
+use crate::shard::replica::apply::apply;
+use crate::shard::replica::customer::{CustomerState, DecisionId};
+use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_cluster::ring::shard_of;

@@ -6,7 +6,7 @@
 //! subject and the outcome follow. Marks are stored, so this layout must not change.
 
 use super::list::Entry;
-use crate::shard::context::ShardContext;
+use crate::shard::leader::context::ShardContext;
 use sojourn_journey::customers::activity::{Activity, MARK_SHIFT};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;

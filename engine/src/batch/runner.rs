@@ -8,7 +8,7 @@ use crate::limits;
 use crate::linking::{Answer, Pauses};
 use crate::owner::Shard;
 use crate::request::{CustomerKey, Input, Reply, Responder};
-use crate::shard::read;
+use crate::shard::queries::read;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use sojourn_proto::stored::{self, BatchVerdict, CatalogBatch, batch_step};

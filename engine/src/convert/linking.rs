@@ -7,7 +7,7 @@ use crate::linking::claim::Claim;
 use crate::linking::record::{Record, RecordState};
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, Routing};
-use crate::shard::customer::{CustomerState, pack, unpack};
+use crate::shard::replica::customer::{CustomerState, pack, unpack};
 use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::{ExecutionId, Origin};

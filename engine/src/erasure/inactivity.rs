@@ -2,7 +2,7 @@
 //! decision all use this.
 
 use crate::catalog::View;
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::Audiences;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Status;

@@ -8,7 +8,7 @@
 use super::RecordId;
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_to;
-use crate::shard::customer::{pack, unpack};
+use crate::shard::replica::customer::{pack, unpack};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::reason::{OWNER_ERASED, Reason, is_not_linked};

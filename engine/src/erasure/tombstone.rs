@@ -7,10 +7,10 @@
 use super::RecordId;
 use crate::convert::{Unreadable, need};
 use crate::history::Record;
-use crate::shard::census::findings;
-use crate::shard::customer::{Bucket, CustomerState, Slot, chain, customer_of};
 use crate::shard::decision::Decision;
-use crate::shard::state::{ShardState, Verdict};
+use crate::shard::queries::census::findings;
+use crate::shard::replica::customer::{Bucket, CustomerState, Slot, chain, customer_of};
+use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
@@ -178,7 +178,7 @@ pub(crate) fn replace(
 ) -> Result<(), Unreadable> {
     let id = need(RecordId::parse(&step.record), "an erased record")?;
     if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
-        state.put(id.hash, Slot::Packed(crate::shard::customer::pack(&Vec::new()).into()));
+        state.put(id.hash, Slot::Packed(crate::shard::replica::customer::pack(&Vec::new()).into()));
     }
 
     let mut customer = Customer::new(id.key());

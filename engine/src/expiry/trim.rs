@@ -4,8 +4,8 @@
 use crate::convert::linking::{packed_from, packed_to};
 use crate::convert::{Unreadable, need};
 use crate::history::Record;
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
+use crate::shard::replica::customer::CustomerState;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::data::identifier::ExecutionId;

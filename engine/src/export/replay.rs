@@ -14,7 +14,7 @@ use crate::convert::Unreadable;
 use crate::convert::linking::packed_from;
 use crate::convert::value::{identifier_from, identifier_to};
 use crate::shard::decision::Decision;
-use crate::shard::read::{ReadError, Replica, records_while};
+use crate::shard::queries::read::{ReadError, Replica, records_while};
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::event::EventKind;

@@ -142,7 +142,7 @@ impl Faults {
             }
             Err(panic) => {
                 // fjall's assertion messages span several lines.
-                let why = crate::shard::apply::panic_text(panic.as_ref())
+                let why = crate::shard::replica::apply::panic_text(panic.as_ref())
                     .split_whitespace()
                     .collect::<Vec<_>>()
                     .join(" ");

@@ -3,8 +3,8 @@
 
 use super::record::RecordState;
 use crate::convert::linking::{merge_from, packed_from};
-use crate::shard::customer::CustomerState;
-use crate::shard::read::{self, ReadError, Replica};
+use crate::shard::queries::read::{self, ReadError, Replica};
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::data::signal::Identifier;
 use std::collections::{BTreeMap, BTreeSet};
 

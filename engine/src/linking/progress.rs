@@ -2,7 +2,7 @@
 //! ones are waiting.
 
 use crate::request::CustomerKey;
-use crate::shard::customer::DecisionId;
+use crate::shard::replica::customer::DecisionId;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::time::Duration;

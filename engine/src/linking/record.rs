@@ -4,7 +4,7 @@ use crate::bugs::{self, Bug};
 use crate::convert::linking::{merge_from, packed_from};
 use crate::convert::{Unreadable, need};
 use crate::erasure::mentions::Mentions;
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::signal::Identifier;

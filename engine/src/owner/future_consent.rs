@@ -9,7 +9,7 @@ use super::Shard;
 use super::time_repair::decide_all;
 use crate::actors::session::Session;
 use crate::request::Input;
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent::resubscribed_at;
 use sojourn_journey::data::time::Time;
 use std::time::Duration;

@@ -5,9 +5,9 @@
 //! so erasure and expiry need not update the lists.
 
 use crate::history::id_hash;
-use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
-use crate::shard::read::{ReadError, decisions_at, records_while};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::{ReadError, decisions_at, records_while};
 use crate::table::decision::Outline;
 use crate::wire::field;
 use sojourn_journey::data::time::{Span, Time};

@@ -7,10 +7,10 @@
 use crate::convert::{Unreadable, need};
 use crate::limits::WHOLE_TRACE;
 use crate::messages::{Follower, SENT_SIGNAL, signal_about};
-use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
-use crate::shard::read::{self, ReadError};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::CustomerState;
 use crate::wire;
 use prost::Message;
 use sojourn_journey::customers::audience::notice_of;

@@ -5,7 +5,7 @@ mod encode;
 
 pub use sojourn_journey::customers::turn::DecisionPart;
 
-use super::customer::DecisionId;
+use super::replica::customer::DecisionId;
 use crate::convert::event::{bare_fate_from, event_from_stored};
 use crate::convert::linking::origin_from;
 use crate::convert::state::change_from;
@@ -144,8 +144,8 @@ impl Decision {
             || self.expires_by_age()
     }
 
-    /// The record's [`active_at`](super::customer::CustomerState::active_at) after a decision that
-    /// is not passive.
+    /// The record's [`active_at`](super::replica::customer::CustomerState::active_at) after a
+    /// decision that is not passive.
     pub fn active_at(&self) -> Time {
         match &self.cause {
             stored::cause::Cause::Leave(leave) => Time(leave.active_at),

@@ -6,8 +6,8 @@ use super::rows::{AFTER_SPLIT, ENDING, ENDINGS, Row, Rows, SHARED, Values, put_v
 use super::state::{decode, put_named};
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from;
-use crate::shard::read_stages::{detail, end};
-use crate::shard::remembered::Names;
+use crate::shard::queries::read_stages::{detail, end};
+use crate::shard::queries::remembered::Names;
 use crate::wire::{Field, field, fields};
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::time::Time;

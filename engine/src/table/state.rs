@@ -6,7 +6,7 @@ use super::rows::{Row, Values, put_value};
 use crate::convert::Unreadable;
 use crate::convert::state::customer_from;
 use crate::convert::value::{identifier_from, value_from};
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use crate::wire::{Field, field, fields};
 use prost::Message;
 use sojourn_journey::customers::customer::Customer;

@@ -6,7 +6,7 @@ use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
 use sojourn_cluster::{
     EntryKind, Group, Host, HostConfig, Machine, NodeId, Position, Role, Source,
 };
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -5,12 +5,12 @@ use prost::Message;
 use sojourn_cluster::format::encode_cover;
 use sojourn_cluster::{EntryKind, GroupId, Machine, Position, ShardId};
 use sojourn_engine::history::{Keep, Store};
-use sojourn_engine::shard::customer::{DecisionId, customer_of};
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
 use sojourn_engine::shard::env::ShardEnv;
-use sojourn_engine::shard::machine::ShardMachine;
-use sojourn_engine::shard::read::{self, Replica};
-use sojourn_engine::shard::state::Shared;
+use sojourn_engine::shard::queries::read::{self, Replica};
+use sojourn_engine::shard::replica::customer::{DecisionId, customer_of};
+use sojourn_engine::shard::replica::machine::ShardMachine;
+use sojourn_engine::shard::replica::state::Shared;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};
@@ -226,7 +226,7 @@ pub struct Everything {
     pub hash: u128,
     pub timelines: Vec<Timeline>,
     pub receipts: Vec<u64>,
-    pub customers: Vec<Arc<sojourn_engine::shard::customer::Bucket>>,
+    pub customers: Vec<Arc<sojourn_engine::shard::replica::customer::Bucket>>,
     pub ended: Vec<((u64, u64, u32), sojourn_journey::executions::execution::Execution)>,
     pub unmatched: Vec<stored::UnmatchedSignal>,
 }

@@ -3,8 +3,8 @@
 
 use super::fixtures::*;
 use sojourn_cluster::Machine;
-use sojourn_engine::shard::read::{self, ReadError, Replica};
-use sojourn_engine::shard::state::Lookup;
+use sojourn_engine::shard::queries::read::{self, ReadError, Replica};
+use sojourn_engine::shard::replica::state::Lookup;
 use tokio::sync::mpsc::{self, error::TryRecvError};
 
 const CUSTOMERS: usize = 40;

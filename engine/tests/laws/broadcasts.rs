@@ -5,7 +5,7 @@ use crate::script::{self, Step, WORKSPACE};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::broadcasts;
 use sojourn_engine::request::{ExecutionKey, Input};
-use sojourn_engine::shard::customer::{pack, unpack};
+use sojourn_engine::shard::replica::customer::{pack, unpack};
 use sojourn_journey::customers::broadcast::{journey_name, journey_text};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Span;

@@ -6,8 +6,8 @@ use crate::past::{definitions, events, is_definition, perform};
 use crate::random::Random;
 use crate::script::{Step, WORKSPACE};
 use sojourn_engine::audience::{caught_up, filled};
-use sojourn_engine::shard::customer::{CustomerState, pack};
-use sojourn_engine::shard::scan::Detail;
+use sojourn_engine::shard::queries::scan::Detail;
+use sojourn_engine::shard::replica::customer::{CustomerState, pack};
 use sojourn_journey::customers::audience::{Audience, Audiences};
 use std::sync::Arc;
 

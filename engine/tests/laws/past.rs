@@ -8,7 +8,7 @@ use crate::random::Random;
 use crate::script::{self, IDENTIFIERS, Operation, Step, object};
 use serde_json::json;
 use sojourn_engine::request::Reply;
-use sojourn_engine::shard::customer::CustomerState;
+use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::data::signal::{Identifier, Signal};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::data::value::Value;

@@ -3,10 +3,10 @@
 
 use crate::{Both, Owner, WAY, log, take};
 use bytes::Bytes;
-use sojourn_engine::shard::awake::NEW_MAX;
-use sojourn_engine::shard::customer::{Slot, pack};
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::state::{Lookup, ShardState, Verdict, idle_before};
+use sojourn_engine::shard::replica::awake::NEW_MAX;
+use sojourn_engine::shard::replica::customer::{Slot, pack};
+use sojourn_engine::shard::replica::state::{Lookup, ShardState, Verdict, idle_before};
 use sojourn_journey::data::identifier::customer_hash;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -2,9 +2,11 @@
 
 use crate::{Both, Owner, WAY, take};
 use prost::Message;
-use sojourn_engine::shard::customer::{CustomerState, DecisionId, Quarantine, Slot, pack, unpack};
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
-use sojourn_engine::shard::state::{ShardState, Verdict};
+use sojourn_engine::shard::replica::customer::{
+    CustomerState, DecisionId, Quarantine, Slot, pack, unpack,
+};
+use sojourn_engine::shard::replica::state::{ShardState, Verdict};
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::{Event, EventKind};

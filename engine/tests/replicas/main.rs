@@ -5,10 +5,10 @@ mod agree;
 mod customers;
 
 use bytes::Bytes;
-use sojourn_engine::shard::apply::apply;
-use sojourn_engine::shard::customer::DecisionId;
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
-use sojourn_engine::shard::state::{ShardState, Verdict};
+use sojourn_engine::shard::replica::apply::apply;
+use sojourn_engine::shard::replica::customer::DecisionId;
+use sojourn_engine::shard::replica::state::{ShardState, Verdict};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::{Identifier, Signal};

@@ -4,9 +4,9 @@
 use crate::customers::texts;
 use crate::executions::unreadable;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::customer::CustomerState;
-use sojourn_engine::shard::read::ReadError;
-use sojourn_engine::shard::scan::{self, Detail};
+use sojourn_engine::shard::queries::read::ReadError;
+use sojourn_engine::shard::queries::scan::{self, Detail};
+use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use std::ops::ControlFlow;

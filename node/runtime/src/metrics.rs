@@ -22,7 +22,7 @@ use crate::context::ApiContext;
 use parking_lot::Mutex;
 use prometheus::{IntCounter, IntCounterVec, Opts, Registry, TextEncoder};
 use sojourn_engine::request::Reply;
-use sojourn_engine::shard::lag::Lateness;
+use sojourn_engine::shard::leader::lag::Lateness;
 use sojourn_proto::v1;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;

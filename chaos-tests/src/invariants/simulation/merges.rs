@@ -1,8 +1,8 @@
 //! Merges lose nothing and duplicate nothing: no signal, execution, event or opt-out.
 
 use sojourn_engine::linking::audit;
-use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
+use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::data::signal::Identifier;

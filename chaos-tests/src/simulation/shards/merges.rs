@@ -24,7 +24,7 @@ use sojourn_engine::linking::route::Router;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::executions::event::By;
 use sojourn_journey::linking::Settings;

@@ -12,7 +12,7 @@ use sojourn_engine::actions::attempt::{ActionRunner, Attempt};
 use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, Ticket};
 use sojourn_engine::clock::Clock;
 use sojourn_engine::linking::Records;
-use sojourn_engine::shard::context::Remote;
+use sojourn_engine::shard::leader::context::Remote;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::decide::AttemptResult;
 use sojourn_proto::stored::EntryReservation;

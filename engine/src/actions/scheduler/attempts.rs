@@ -7,7 +7,7 @@ use crate::actions::due_queue::AT_ONCE;
 use crate::actions::endpoint_limiter::EndpointLimiter;
 use crate::actions::priority::Priority;
 use crate::request::{CustomerKey, ExecutionKey};
-use crate::shard::outlet::ActionId;
+use crate::shard::leader::outlet::ActionId;
 use futures::FutureExt;
 use sojourn_journey::customers::contact::screen::channel;
 use sojourn_journey::customers::customer::Customer;
@@ -128,7 +128,7 @@ impl Scheduler {
                 biased;
                 () = context.recalled(&action), if is_outgoing => None,
                 made = made => Some(made.unwrap_or_else(|panic| {
-                    let error = crate::shard::apply::panic_text(panic.as_ref());
+                    let error = crate::shard::replica::apply::panic_text(panic.as_ref());
                     AttemptResult::Failed { error }
                 })),
             };

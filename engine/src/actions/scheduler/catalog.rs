@@ -2,7 +2,7 @@
 
 use super::{SCAN, Scheduler};
 use crate::request::{CustomerKey, ExecutionKey};
-use crate::shard::customer::{CustomerState, Slot};
+use crate::shard::replica::customer::{CustomerState, Slot};
 use sojourn_journey::executions::execution::{Owed, Status};
 use std::collections::VecDeque;
 use std::ops::Bound;

@@ -4,7 +4,7 @@
 use crate::actions::due_queue::DueQueue;
 use crate::hashing::HashMap;
 use crate::request::Reply;
-use crate::shard::context::ShardContext;
+use crate::shard::leader::context::ShardContext;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::{Execution, Owed};
 use sojourn_journey::executions::owed;

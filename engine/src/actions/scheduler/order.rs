@@ -2,7 +2,7 @@
 //! until the earlier ones have succeeded or permanently failed.
 
 use crate::catalog::View;
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::language::endpoint::record_of;
 use std::collections::HashSet;
 

@@ -6,7 +6,7 @@ use super::linking::LinkJob;
 use super::{LATER, SOON, Scheduler, Sent};
 use crate::convert::linking::result_to;
 use crate::request::{CustomerKey, ExecutionKey, Input, Reply};
-use crate::shard::outlet::ActionId;
+use crate::shard::leader::outlet::ActionId;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::executions::decide::AttemptResult;
 use std::time::Duration;

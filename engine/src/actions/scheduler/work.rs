@@ -5,7 +5,7 @@ use crate::actions::attempt::retry_after;
 use crate::actions::backoff::Backoff;
 use crate::actions::work_board::WorkItem;
 use crate::request::Input;
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Owed;
 use sojourn_journey::language::action_kind::Destination;

@@ -4,7 +4,7 @@ use super::AwakeCustomer;
 use super::draft::Response;
 use crate::history::id_hash;
 use crate::request::{Input, Reply};
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::turn;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::executions::decide::Moment;

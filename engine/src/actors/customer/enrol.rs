@@ -11,7 +11,7 @@ use crate::catalog::{View, WorkspaceView};
 use crate::linking::Answer;
 use crate::messages;
 use crate::request::{Input, Reply};
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::broadcast::{Exclusion, TOO_LATE};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, Enrolment};

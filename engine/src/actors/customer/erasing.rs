@@ -8,7 +8,7 @@ use crate::erasure::{RecordId, inactivity, late, tombstone};
 use crate::history::id_hash;
 use crate::linking::Answer;
 use crate::request::{Input, MergeStep, Reply};
-use crate::shard::read::{self, ReadError};
+use crate::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::address::ADDRESSES;
 use sojourn_journey::customers::contact::consent;
 use sojourn_journey::customers::customer::Customer;

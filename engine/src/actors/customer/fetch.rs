@@ -4,7 +4,7 @@
 use super::state::PendingState;
 use crate::catalog::View;
 use crate::request::Reply;
-use crate::shard::read;
+use crate::shard::queries::read;
 use sojourn_journey::customers::turn::{Fetched, Input, Need, Reservation};
 use sojourn_journey::limits;
 use sojourn_proto::stored;

@@ -17,7 +17,7 @@ use crate::linking::Answer;
 use crate::linking::record::{self, RecordState};
 use crate::past::Reading;
 use crate::request::{MergeStep, Reply};
-use crate::shard::customer::CustomerState;
+use crate::shard::replica::customer::CustomerState;
 use crate::{batch, limits};
 use prost::Message;
 use sojourn_journey::customers::adoption::{self, Merge, Position};

@@ -10,7 +10,7 @@ use crate::history::id_hash;
 use crate::linking::{Answer, Step};
 use crate::past::{self, old_ids};
 use crate::request::{Input, Reply};
-use crate::shard::read::ReadError;
+use crate::shard::queries::read::ReadError;
 use crate::shard::receipt;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::feature::Feature;

@@ -7,9 +7,9 @@
 use super::draft::{Draft, Response, sweep};
 use super::state::PendingState;
 use crate::request::{Input, Reply};
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::{BACKDATED_CONSENT, Decision, TIME_REPAIR};
-use crate::shard::read::{self, ReadError};
+use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::consent::{
     self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED,
 };

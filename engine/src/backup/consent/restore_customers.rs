@@ -10,9 +10,9 @@ use crate::clock;
 use crate::convert::linking::{merge_from, merge_to};
 use crate::erasure::RecordId;
 use crate::linking::record::RecordState;
-use crate::shard::customer::CustomerState;
-use crate::shard::machine::ShardMachine;
-use crate::shard::state::Verdict;
+use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::state::Verdict;
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_journey::customers::contact::consent::{

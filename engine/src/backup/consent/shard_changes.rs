@@ -3,11 +3,11 @@
 use super::journal::Journal;
 use crate::convert::value::identifier_from;
 use crate::erasure::RecordId;
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
-use crate::shard::machine::ShardMachine;
-use crate::shard::read::{self, ReadError};
-use crate::shard::state::ShardState;
+use crate::shard::queries::read::{self, ReadError};
+use crate::shard::replica::customer::CustomerState;
+use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::state::ShardState;
 use sojourn_journey::customers::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;

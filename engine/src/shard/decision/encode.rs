@@ -7,7 +7,7 @@ use crate::convert::event::{event_to_stored, fate_to};
 use crate::convert::linking::origin_to;
 use crate::convert::state::change_to;
 use crate::convert::tally::engagement_to;
-use crate::shard::customer::DecisionId;
+use crate::shard::replica::customer::DecisionId;
 use crate::wire::Writer;
 use bytes::Bytes;
 use sojourn_journey::customers::turn::BareFate;

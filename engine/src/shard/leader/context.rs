@@ -11,14 +11,14 @@ use crate::linking::progress::Merges;
 use crate::past::old_ids::OldIds;
 use crate::request::CustomerKey;
 use crate::shard::env::ShardEnv;
-use crate::shard::lag::Lag;
-use crate::shard::machine::ShardMachine;
-use crate::shard::outlet::Outlet;
-use crate::shard::pending::Pending;
-use crate::shard::read::Replica;
-use crate::shard::read_stages::StagePaths;
-use crate::shard::read_visits::EarlierStages;
-use crate::shard::state::Shared;
+use crate::shard::leader::lag::Lag;
+use crate::shard::leader::outlet::Outlet;
+use crate::shard::leader::pending::Pending;
+use crate::shard::queries::read::Replica;
+use crate::shard::queries::read_stages::StagePaths;
+use crate::shard::queries::read_visits::EarlierStages;
+use crate::shard::replica::machine::ShardMachine;
+use crate::shard::replica::state::Shared;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use sojourn_journey::data::signal::Signal;
@@ -188,8 +188,8 @@ impl ShardContext {
         self.level.has(feature)
     }
 
-    /// Whether each signal is added to its customer's [trace](crate::shard::traces). Once true,
-    /// this stays true.
+    /// Whether each signal is added to its customer's [trace](crate::shard::replica::traces). Once
+    /// true, this stays true.
     pub fn keeps_traces(&self) -> bool {
         if self.traces.load(Ordering::Relaxed) {
             return true;

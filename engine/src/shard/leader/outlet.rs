@@ -6,7 +6,7 @@
 
 use crate::hashing::HashMap;
 use crate::request::{CustomerKey, ExecutionKey};
-use crate::shard::context::ShardContext;
+use crate::shard::leader::context::ShardContext;
 use parking_lot::Mutex;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::executions::decide::AttemptResult;

@@ -4,11 +4,11 @@
 
 use crate::hashing::HashMap;
 use crate::request::{Reply, Request};
-use crate::shard::confirm::Confirm;
-use crate::shard::customer::DecisionId;
 use crate::shard::decision::Decision;
+use crate::shard::leader::confirm::Confirm;
 use crate::shard::receipt;
-use crate::shard::state::Verdict;
+use crate::shard::replica::customer::DecisionId;
+use crate::shard::replica::state::Verdict;
 use parking_lot::Mutex;
 use sojourn_cluster::id::Position;
 use sojourn_proto::stored;

@@ -1,10 +1,10 @@
 //! Collects decisions while the previous entry is in flight, and proposes them as one entry.
 
 use crate::limits;
-use crate::shard::customer::DecisionId;
 use crate::shard::decision::Decision;
-use crate::shard::pace::Pace;
-use crate::shard::pending::Pending;
+use crate::shard::leader::pace::Pace;
+use crate::shard::leader::pending::Pending;
+use crate::shard::replica::customer::DecisionId;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Group, ProposeError};

@@ -2,8 +2,8 @@
 //! agree. `journey/src/reports/tally/agreed.rs` explains why they can differ.
 
 use crate::convert::tally::tally_to;
-use crate::shard::context::ShardContext;
-use crate::shard::proposer;
+use crate::shard::leader::context::ShardContext;
+use crate::shard::leader::proposer;
 use sojourn_cluster::Group;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;

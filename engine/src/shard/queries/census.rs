@@ -5,8 +5,8 @@
 //! customer.
 
 use crate::convert::Unreadable;
-use crate::shard::customer::{Bucket, Slot, messages};
-use crate::shard::state::{ShardState, Shared};
+use crate::shard::replica::customer::{Bucket, Slot, messages};
+use crate::shard::replica::state::{ShardState, Shared};
 use parking_lot::MutexGuard;
 use prost::Message;
 use sojourn_journey::executions::event::Action;

@@ -4,9 +4,9 @@
 use crate::convert::Unreadable;
 use crate::convert::event::event_from_stored;
 use crate::convert::signal::signal_from_stored;
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
-use crate::shard::read::{ReadError, Replica, records_while};
+use crate::shard::queries::read::{ReadError, Replica, records_while};
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::event::Event;

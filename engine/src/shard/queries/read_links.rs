@@ -1,10 +1,10 @@
 //! Scans a shard's customers, including evicted ones, for their links and conflicts.
 
 use crate::linking::record::RecordState;
-use crate::shard::customer::{CustomerState, customer_of};
-use crate::shard::read::{ReadError, Replica};
-use crate::shard::scan::{self, Detail};
-use crate::shard::state::Lookup;
+use crate::shard::queries::read::{ReadError, Replica};
+use crate::shard::queries::scan::{self, Detail};
+use crate::shard::replica::customer::{CustomerState, customer_of};
+use crate::shard::replica::state::Lookup;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;

@@ -3,9 +3,9 @@
 
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from;
-use crate::shard::customer::{Slot, chain_of_slot};
-use crate::shard::read::{ReadError, Replica, records_while};
-use crate::shard::remembered::{Names, Remembered};
+use crate::shard::queries::read::{ReadError, Replica, records_while};
+use crate::shard::queries::remembered::{Names, Remembered};
+use crate::shard::replica::customer::{Slot, chain_of_slot};
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_journey::data::signal::Identifier;

@@ -2,8 +2,8 @@
 //! to copy slots, and fetches evicted customers by range.
 
 use crate::convert::Unreadable;
-use crate::shard::customer::{Bucket, Slot, chain_of, unpack_part};
-use crate::shard::read::{self, ReadError, Replica};
+use crate::shard::queries::read::{self, ReadError, Replica};
+use crate::shard::replica::customer::{Bucket, Slot, chain_of, unpack_part};
 use crate::wire;
 use bytes::Bytes;
 use sojourn_journey::customers::audience::Audience;

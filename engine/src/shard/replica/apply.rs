@@ -12,10 +12,10 @@ use crate::erasure::tombstone;
 use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
 use crate::linking;
-use crate::shard::census::findings;
-use crate::shard::customer::{CustomerState, Quarantine, Recent, Slot, idle_since};
 use crate::shard::decision::{Decision, DecisionPart, Outcome};
-use crate::shard::state::{ShardState, Verdict};
+use crate::shard::queries::census::findings;
+use crate::shard::replica::customer::{CustomerState, Quarantine, Recent, Slot, idle_since};
+use crate::shard::replica::state::{ShardState, Verdict};
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::customers::customer::Customer;
@@ -132,7 +132,7 @@ pub fn apply(
         counters.count_refused(&decision.workspace, journey, *hold);
     }
     traces.add(customer, decision, index);
-    crate::shard::send_log::apply(customer, decision);
+    crate::shard::replica::send_log::apply(customer, decision);
 
     customer.last = Some(decision.id);
     if !decision.is_passive() {

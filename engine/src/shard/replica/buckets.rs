@@ -4,7 +4,7 @@
 //! allocations, which stops the allocator from releasing their pages and costs up to 150 B per
 //! customer. An idle shard moves them into one sorted vector, which takes 32 B per customer.
 
-use crate::shard::customer::Slot;
+use crate::shard::replica::customer::Slot;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 

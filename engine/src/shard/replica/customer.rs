@@ -93,7 +93,8 @@ pub struct CustomerState {
     pub expired: Option<Box<stored::ExpiredHistory>>,
     /// Executions whose events could not be applied.
     pub quarantined: Vec<Quarantine>,
-    /// The customer's signals, with their types numbered by [`crate::shard::traces::Traces`].
+    /// The customer's signals, with their types numbered by
+    /// [`crate::shard::replica::traces::Traces`].
     pub trace: Trace,
     /// The record's state in the merge protocol.
     pub linking: Record,
@@ -102,8 +103,8 @@ pub struct CustomerState {
     /// If the record was erased for inactivity, the retention cutoff at that time; otherwise 0.
     /// Signals that occurred up to the cutoff are refused, and later ones recreate the customer.
     pub late_before: Time,
-    /// The customer's [recent messages](crate::shard::send_log); `None` until their first decision
-    /// at feature level 9.
+    /// The customer's [recent messages](crate::shard::replica::send_log); `None` until their first
+    /// decision at feature level 9.
     pub sends: Option<stored::SendLog>,
 }
 

@@ -6,16 +6,16 @@ use crate::backup::consent::shard_changes::{self, ShardJournal};
 use crate::convert::Unreadable;
 use crate::erasure::tombstone;
 use crate::history::{Damaged, Keep, Record, Store};
-use crate::shard::apply::apply;
-use crate::shard::checkpoint::{Restoring, ShardCut};
-use crate::shard::customer::{Slot, chain_of_packed};
 use crate::shard::decision::Decision;
 use crate::shard::env::ShardEnv;
-use crate::shard::pending::Pending;
-use crate::shard::read::Replica;
-use crate::shard::state::{AppliedDecision, ShardState, Shared, Verdict};
-use crate::shard::traces::Traces;
-use crate::shard::verify_history::{Checked, position_of};
+use crate::shard::leader::pending::Pending;
+use crate::shard::queries::read::Replica;
+use crate::shard::replica::apply::apply;
+use crate::shard::replica::checkpoint::{Restoring, ShardCut};
+use crate::shard::replica::customer::{Slot, chain_of_packed};
+use crate::shard::replica::state::{AppliedDecision, ShardState, Shared, Verdict};
+use crate::shard::replica::traces::Traces;
+use crate::shard::replica::verify_history::{Checked, position_of};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message;
@@ -229,7 +229,7 @@ impl ShardMachine {
 
             // Pack now, so that a flood of new customers does not stay unpacked until the next
             // tick.
-            let idle = crate::shard::state::idle_before(Instant::now());
+            let idle = crate::shard::replica::state::idle_before(Instant::now());
             state.pack_idle(idle, 2 * verdicts.len());
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
             self.history_full.store(full, Ordering::Relaxed);
@@ -440,7 +440,8 @@ impl Machine for ShardMachine {
             return Err(why);
         }
 
-        crate::shard::checkpoint::read_meta(&mut fresh, meta).map_err(|e| e.to_string())?;
+        crate::shard::replica::checkpoint::read_meta(&mut fresh, meta)
+            .map_err(|e| e.to_string())?;
         fresh.applied = mark.up_to;
         self.take_over(fresh);
         Ok(Some(Rebuilt { manifest: mark.manifest.to_vec() }))

@@ -7,7 +7,7 @@
 
 use crate::convert::Unreadable;
 use crate::hashing::HashMap;
-use crate::shard::customer::{Bucket, unpack};
+use crate::shard::replica::customer::{Bucket, unpack};
 use std::sync::Arc;
 
 /// The cache starts again when it has this many buckets.
@@ -50,7 +50,7 @@ impl Opened {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shard::customer::{CustomerState, pack};
+    use crate::shard::replica::customer::{CustomerState, pack};
     use sojourn_journey::customers::customer::Customer;
     use sojourn_journey::data::signal::Identifier;
 

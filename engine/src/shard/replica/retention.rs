@@ -4,8 +4,8 @@
 //! numbers that re-entry and idempotency keys depend on. Each replica deletes its own copy of the
 //! history (`history::expiry`).
 
-use crate::shard::context::ShardContext;
-use crate::shard::customer::{Bucket, CustomerState, pack, unpack};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::replica::customer::{Bucket, CustomerState, pack, unpack};
 use bytes::Bytes;
 use sojourn_journey::feature::Feature;
 

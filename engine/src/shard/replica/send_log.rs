@@ -7,9 +7,9 @@
 //! policy, counts from history instead.
 
 use crate::limits::{LOGGED_CHANNELS, LOGGED_SENDS};
-use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::{Decision, DecisionPart};
+use crate::shard::leader::context::ShardContext;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::contact::message;
 use sojourn_journey::customers::contact::screen::channel;
 use sojourn_journey::customers::customer::Customer;

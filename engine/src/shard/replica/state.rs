@@ -1,5 +1,5 @@
-//! A shard's replicated in-memory state. Only [`crate::shard::apply`] changes it. A single lock
-//! guards it and is held for microseconds.
+//! A shard's replicated in-memory state. Only [`crate::shard::replica::apply`] changes it. A single
+//! lock guards it and is held for microseconds.
 
 pub use super::opened::Opened;
 
@@ -7,15 +7,15 @@ use crate::batch::list::Lists;
 use crate::convert::Unreadable;
 use crate::hashing::HashSet;
 use crate::history::Waiting;
-use crate::shard::audiences::{AudienceState, DueRecords};
-use crate::shard::awake::AwakeBuckets;
-use crate::shard::buckets::Buckets;
-use crate::shard::census::Census;
-use crate::shard::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack};
 use crate::shard::decision::Decision;
-use crate::shard::indexes::Observer;
-use crate::shard::journal::Journals;
-use crate::shard::traces::Traces;
+use crate::shard::queries::census::Census;
+use crate::shard::queries::indexes::Observer;
+use crate::shard::queries::journal::Journals;
+use crate::shard::replica::audiences::{AudienceState, DueRecords};
+use crate::shard::replica::awake::AwakeBuckets;
+use crate::shard::replica::buckets::Buckets;
+use crate::shard::replica::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack};
+use crate::shard::replica::traces::Traces;
 use parking_lot::Mutex;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;

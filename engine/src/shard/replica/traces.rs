@@ -6,8 +6,8 @@
 
 use crate::hashing::HashMap;
 use crate::limits::{TRACE_EVENTS, TRACE_TYPES};
-use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
+use crate::shard::replica::customer::CustomerState;
 use sojourn_proto::stored::ShardMeta;
 use sojourn_proto::stored::cause::Cause;
 use std::collections::BTreeMap;

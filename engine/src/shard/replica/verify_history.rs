@@ -3,8 +3,8 @@
 
 use crate::history::RunKey;
 use crate::history::receive::HistoryCheck;
-use crate::shard::customer::unpack;
 use crate::shard::decision::Decision;
+use crate::shard::replica::customer::unpack;
 use prost::Message;
 use sojourn_cluster::format::decode_cover;
 use sojourn_cluster::{GroupId, Position, ShardId};
@@ -55,8 +55,11 @@ impl HistoryCheck for Checked {
         position_of(self.shard, mark)?;
         let meta =
             mark.meta.clone().ok_or("the mark of history does not say what the shard counts")?;
-        crate::shard::checkpoint::read_meta(&mut crate::shard::state::ShardState::default(), meta)
-            .map_err(|e| e.to_string())
+        crate::shard::replica::checkpoint::read_meta(
+            &mut crate::shard::replica::state::ShardState::default(),
+            meta,
+        )
+        .map_err(|e| e.to_string())
     }
 }
 

@@ -12,7 +12,7 @@ use sojourn_engine::catalog::{CatalogMachine, CatalogParts, broadcasts};
 use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{RecordId, offline};
 use sojourn_engine::history::Store;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::feature::{Feature, LAST_AUTOMATIC_LEVEL};
 use sojourn_node_runtime::folder::{self, Folder, Found};

@@ -10,7 +10,7 @@ use sojourn_cluster::{Machine, Position};
 use sojourn_engine::backup::consent::{restore_customers, restore_list};
 use sojourn_engine::backup::{hash_text, import, stops};
 use sojourn_engine::catalog::CatalogDecoder;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_proto::v1;
 use std::path::Path;

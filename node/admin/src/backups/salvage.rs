@@ -16,7 +16,7 @@ use sojourn_cluster::Position;
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::linking::audit;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
 use sojourn_node_runtime::folder::{Folder, Found};
 use sojourn_node_runtime::health::listed;

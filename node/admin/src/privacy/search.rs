@@ -11,7 +11,7 @@ use sojourn_engine::erasure::matcher::{Person, Wanted, address_of, differs_from}
 use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_runtime::context::ApiContext;

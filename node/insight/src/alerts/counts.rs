@@ -1,7 +1,7 @@
 //! Collects the counts of stalled customers, failing actions and overrides from the shards' owners.
 
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::census::{self, Finding, Target};
+use sojourn_engine::shard::queries::census::{self, Finding, Target};
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;

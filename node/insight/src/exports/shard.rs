@@ -4,7 +4,7 @@
 use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::export;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read::ReadError;
+use sojourn_engine::shard::queries::read::ReadError;
 use sojourn_node_journeys::executions::unreadable;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;

@@ -9,7 +9,7 @@ use sojourn_engine::convert::linking::origin_from;
 use sojourn_engine::convert::value::identifier_from;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::executions::event::EventKind;

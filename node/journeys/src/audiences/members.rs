@@ -9,7 +9,7 @@ use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::scan::Detail;
+use sojourn_engine::shard::queries::scan::Detail;
 use sojourn_journey::customers::audience::{Audiences, Key};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::workspace;

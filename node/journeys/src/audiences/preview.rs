@@ -11,8 +11,8 @@ use sojourn_engine::audience::{caught_up, filled};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read;
-use sojourn_engine::shard::scan::Detail;
+use sojourn_engine::shard::queries::read;
+use sojourn_engine::shard::queries::scan::Detail;
 use sojourn_journey::customers::audience::{
     Audience, Audiences, Departure, DepartureKind, Verdict,
 };

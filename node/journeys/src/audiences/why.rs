@@ -8,7 +8,7 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::api::condition_to;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::audience::{
     Audience, Cause, Explanation, Membership, Verdict, notice_of,
 };

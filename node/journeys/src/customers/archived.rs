@@ -2,7 +2,7 @@
 
 use crate::executions::target::Known;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::broadcast::{SENDING_STAGE, journey_name};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::limits::RUNS;

@@ -7,7 +7,7 @@ use memchr::memmem::Finder;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;

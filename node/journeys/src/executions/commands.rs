@@ -5,7 +5,7 @@ use prost::Message;
 use sojourn_engine::history::command_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
-use sojourn_engine::shard::read;
+use sojourn_engine::shard::queries::read;
 use sojourn_journey::executions::decide::{Command, CommandKind};
 use sojourn_node_runtime::errors::{self, status_of};
 use sojourn_node_runtime::forward::context::CallContext;

@@ -4,7 +4,7 @@ use super::filter::{Filter, require_audiences, require_level};
 use super::reading;
 use super::rows::{Selection, select};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::filter::Standing;
+use sojourn_engine::shard::queries::filter::Standing;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::executions::execution::Status as Stands;
 use sojourn_journey::reports::tally::Sketch;

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::filter::Times;
+use sojourn_engine::shard::queries::filter::Times;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_node_runtime::context::ApiContext;

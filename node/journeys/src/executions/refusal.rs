@@ -3,9 +3,9 @@
 
 use super::Target;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::queries::read::{self, ReadError};
+use sojourn_engine::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::plan::Catalog;
 use sojourn_journey::executions::receipt::Fate;
 use sojourn_node_runtime::errors::with_reason;

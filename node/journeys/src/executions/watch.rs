@@ -6,8 +6,8 @@
 
 use super::timeline::{entry, execution_id};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
+use sojourn_engine::shard::replica::customer::customer_of;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;

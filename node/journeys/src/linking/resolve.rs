@@ -5,7 +5,7 @@ use crate::executions::unreadable;
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read_links::is_own_key;
+use sojourn_engine::shard::queries::read_links::is_own_key;
 use sojourn_journey::data::identifier::customer_hash;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;

@@ -6,7 +6,7 @@ use super::{CONCURRENCY, LinkingService, customer_or_empty, is_on, settings};
 use crate::executions::{reading, unreadable};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read_links::each_customer;
+use sojourn_engine::shard::queries::read_links::each_customer;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::linking::{LinkCause, Settings};

@@ -19,7 +19,7 @@ use sojourn_engine::convert::signal::trace_to;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{Input, Reply};
-use sojourn_engine::shard::read;
+use sojourn_engine::shard::queries::read;
 use sojourn_journey::data::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::data::time::{Span, Time};
 use sojourn_journey::executions::decide::AttemptResult;

@@ -18,7 +18,7 @@ use sojourn_engine::history::{Keep, Store};
 use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::InFlight;
 use sojourn_engine::shard::env::ShardEnv;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};

@@ -3,7 +3,7 @@
 use super::scrape::Scrape;
 use crate::context::ApiContext;
 use sojourn_engine::clock;
-use sojourn_engine::shard::lag::{LATENESS_BUCKETS, Lateness};
+use sojourn_engine::shard::leader::lag::{LATENESS_BUCKETS, Lateness};
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::action_kind::{ActionKind, Destination};
 use std::collections::BTreeMap;

@@ -4,8 +4,8 @@
 use super::{SHAPES, SignalTypes, describe};
 use prost::Message;
 use sojourn_engine::convert::signal::signal_from_stored;
-use sojourn_engine::shard::machine::ShardMachine;
-use sojourn_engine::shard::read::records_while;
+use sojourn_engine::shard::queries::read::records_while;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_journey::customers::notice::is_internal;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::io;

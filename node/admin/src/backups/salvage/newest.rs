@@ -10,7 +10,7 @@ use sojourn_cluster::{Machine, NodeId, Position};
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::history::Store;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

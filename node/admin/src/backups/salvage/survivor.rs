@@ -4,7 +4,7 @@ use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, Shar
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::history::Store;
-use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::replica::machine::ShardMachine;
 use sojourn_node_runtime::folder::{Folder, copy_durably, truncation};
 use std::io;
 use std::path::{Path, PathBuf};
