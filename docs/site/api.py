@@ -5,7 +5,7 @@ import sys
 from collections import Counter
 
 import server
-from pages import DOCS, Generated, Page, destination, location, title
+from pages import DOCS, Generated, Page, location, title
 from schema import PACKAGE, Field, Method, Schema, Service, Type
 
 SHARED = "Types"
@@ -31,7 +31,7 @@ def prose(comment: str) -> str:
 
 
 def manual_link(mention: re.Match[str]) -> str:
-    page = destination(DOCS / mention[1])
+    page = DOCS / mention[1]
     return f"[{title(page)}](../{location(page)})" if page.exists() else mention[0]
 
 
