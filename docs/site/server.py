@@ -27,7 +27,7 @@ def rules() -> dict[tuple[str, str], str]:
 
 def required_fields() -> set[str]:
     """The fields that the OpenAPI document marks as required, as `Message.field`."""
-    rows = table("node/runtime/src/http/json/required.rs", "const REQUIRED", "\n];")
+    rows = table("node/runtime/src/http/json/required.rs", "const REQUIRED_FIELDS", "\n];")
     messages = re.findall(r'\("([\w.]+)", &\[(.*?)\]\)', rows, re.DOTALL)
     return {f"{message}.{field}" for message, fields in messages for field in re.findall(r'"(\w+)"', fields)}
 
